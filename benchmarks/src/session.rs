@@ -13,7 +13,7 @@ use plimsoll_kafka_client::messages::{NewTopic, RecordFormat};
 use plimsoll_kafka_client::monitor::{Focus, kafka_monitor};
 use plimsoll_nemesis::inject::CompositeNemesis;
 use plimsoll_nemesis::schedule::Script;
-use plimsoll_workloads::log::{LogConfig, LogWorkload, SendMode, SendPolicy};
+use plimsoll_workloads::log::{ClientBehavior, LogConfig, LogWorkload, SendMode, SendPolicy};
 use plimsoll_workloads::transport::LogTransport;
 
 const SEED: u64 = 1;
@@ -82,6 +82,7 @@ impl BenchSession<'_> {
                 idempotent: false,
                 request_timeout_ms: REQUEST_TIMEOUT_MS,
             },
+            behavior: ClientBehavior::EAGER,
             starts_settled: self.wait_for_replicas,
             topic_exists: false,
             client_rack: None,

@@ -29,7 +29,7 @@ pub use plimsoll_checkers_core::cause::{Cause, CauseKind, CauseSummary, Componen
 pub use plimsoll_checkers_core::coverage::{Conclusion, Coverage, NotTested, missing_features};
 pub use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted, Recommendation};
 pub use plimsoll_checkers_core::history::{DataLoss, FaultAction, FaultDescription, FaultEffect};
-pub use plimsoll_checkers_core::measures::Latency;
+pub use plimsoll_checkers_core::measures::{Latency, MIN_OUTAGE_NS};
 pub use plimsoll_checkers_core::statistics::{and_list, quantile, with_separators};
 pub use plimsoll_checkers_core::timeline::{FAULT_MARGIN_NS, FaultWindow, Timeline};
 pub use plimsoll_checkers_core::verdict::{

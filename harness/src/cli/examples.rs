@@ -49,7 +49,7 @@ Examples:
   plimsoll audit compose.yaml
   plimsoll audit --system kafka --client java --client-config producer.properties
   plimsoll audit --app 'python app.py' --input orders --output invoices
-  plimsoll audit --max-downtime 30s --baseline audit.json --no-reruns";
+  plimsoll audit --max-duplicates 0 --baseline audit.json --no-reruns";
 
 pub const TEST: &str = "\
 Examples:

@@ -212,7 +212,7 @@ fn each_weak_setting_fails_its_incident_and_gets_its_own_fix() {
             "--set broker-session-timeout=9s --max-downtime 7s",
             "long-pause",
             "downtime",
-            json!({"broker.session.timeout.ms": "3500"}),
+            json!({"broker.session.timeout.ms": "3500", "request.timeout.ms": "1750"}),
         ),
     ] {
         let result = audit(
@@ -239,9 +239,11 @@ fn a_downtime_limit_can_be_met_with_the_default_timers_of_kafka() {
     );
     let result = audit(&Sandbox::new(), &options, 0);
     for name in ["forced-election", "lagging-followers"] {
-        let ms = |key: &str| incident(&result, name)[key].as_u64().unwrap();
-        assert!(ms("producer_downtime_ms") > 30_000, "{result:#}");
-        assert!(ms("downtime_after_lag_ms") > 5000, "{result:#}");
+        let figures = incident(&result, name);
+        let writes = &figures["write_downtime"];
+        let ms = writes["ms"].as_u64().or(writes["recovery_ms"].as_u64());
+        assert_eq!(figures["waits_for_lag"], true, "{result:#}");
+        assert!(ms.is_some_and(|ms| (1..20_000).contains(&ms)), "{result:#}");
     }
 }
 

@@ -47,7 +47,7 @@ fn nightly_only_acks_1_loses_records_in_100_simulated_crashes() {
 #[test]
 #[ignore = "requires Java and Maven"]
 fn nightly_only_acks_1_loses_records_when_kafka_crashes() {
-    assert_only_acks_1_loses("--system kafka --set default-timers");
+    assert_only_acks_1_loses("--system kafka");
 }
 
 #[test]

@@ -34,7 +34,7 @@ fn assert_separates_the_settings(result: &Value) {
     assert_eq!(strict["failures"][0]["kind"], "writes-stopped");
     let unacknowledged = entry("acks=0", "forced-election");
     assert!(unacknowledged["missing"].as_u64() > Some(0));
-    assert!(unacknowledged["lost"].is_null() && unacknowledged["producer_downtime_ms"].is_null());
+    assert!(unacknowledged["lost"].is_null() && unacknowledged["write_downtime"]["ms"].is_null());
     assert_eq!(result["result"], "loss-permitted");
     assert_eq!(result["best"], json!(["acks=all min-insync=2"]));
     let headline = result["headline"].as_str().unwrap();

@@ -17,13 +17,9 @@ fn downtime_ms(options: &str) -> [u64; 2] {
     let verdict = sandbox.path().join("audit/latest").join(report);
     let verdict = std::fs::read(verdict.with_file_name("verdict.json")).unwrap();
     let verdict: Value = serde_json::from_slice(&verdict).unwrap();
-    [
-        ("producer_downtime_ms", "unavailable_ms"),
-        ("consumer_downtime_ms", "reads_unavailable_ms"),
-    ]
-    .map(|(audit_key, run_key)| {
-        assert_eq!(incident[audit_key], verdict[run_key], "{audit_key}");
-        verdict[run_key].as_u64().unwrap()
+    ["write_downtime", "read_downtime"].map(|key| {
+        assert_eq!(incident[key], verdict["figures"][key], "{key}");
+        incident[key]["ms"].as_u64().expect(key)
     })
 }
 

@@ -260,7 +260,8 @@ fn run_start_and_close(class: &str) -> Output {
     let python = require_python("confluent_kafka");
     let script = fixture_path("scripts/faulty_client.py");
     let client = format!("exec:{} {} {class}", python.display(), script.display());
-    let mut command = sandbox.command("scenario steps.toml --format json --client");
+    let mut command =
+        sandbox.command("scenario steps.toml --set default-timers=false --format json --client");
     command.arg(client).output().unwrap()
 }
 

@@ -94,7 +94,7 @@ fn every_fault_reaches_instances_that_depend_on_a_host_port() {
     );
     std::fs::write(dir.path().join("app.sh"), script).unwrap();
     let line = format!(
-        "test --workload app --scenario faults.toml --rate 50 --set control-runs=none --format json --app-forward 5432:{addr}"
+        "test --workload app --scenario faults.toml --set default-timers=false --rate 50 --set control-runs=none --format json --app-forward 5432:{addr}"
     );
     let output = plimsoll_command(dir.path(), &line)
         .args(["--app", "bash app.sh"])

@@ -37,6 +37,8 @@ fn acknowledged_records_survive_a_leader_kill() {
         "broker.session.timeout.ms=3000,min.insync.replicas=1",
         "--seed",
         "7",
+        "--set",
+        "default-timers=false",
         "--scenario",
         scenario.to_str().unwrap(),
     ];
@@ -64,7 +66,7 @@ fn job_on_kafka_a_soak_repeats_an_incident_and_writes_its_summary() {
     require_java();
     let sandbox = Sandbox::new();
     let output = sandbox.run(
-        "soak --system kafka --scenario broker-crash --acks all --min-insync 2 --rate 100 --partitions 2 \
+        "soak --system kafka --scenario broker-crash --set default-timers=false --acks all --min-insync 2 --rate 100 --partitions 2 \
          --runs 2 --jobs 1 --seed 1 --format json",
     );
     assert_exit_code(&output, 0);

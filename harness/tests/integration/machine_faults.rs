@@ -20,7 +20,9 @@ fn run_steps(sandbox: &Sandbox, steps: &str, options: &str) -> (i32, Value) {
         format!("title = 't'\nsteps = [{steps}]"),
     )
     .unwrap();
-    sandbox.verdict(&format!("--scenario steps.toml --rate 200 {options}"))
+    sandbox.verdict(&format!(
+        "--scenario steps.toml --set default-timers=false --rate 200 {options}"
+    ))
 }
 
 /// Returns the steps that inject each fault on a leader and wait for the recovery.
@@ -36,7 +38,9 @@ fn each_on_a_leader(faults: &[&str]) -> String {
 
 fn power_outage_loses_only_unsynced_records(sandbox: &Sandbox, system: &str) {
     // At this rate, the brokers checkpoint their high watermarks before the outage.
-    let line = format!("--scenario replicated-but-unsynced --rate 120 --system {system}");
+    let line = format!(
+        "--scenario replicated-but-unsynced --rate 120 --set default-timers=false --system {system}"
+    );
     let (code, verdict) = sandbox.verdict(&line);
     assert_eq!(code, 0, "{verdict:#}");
     assert!(verdict["lost_acked"].as_u64().unwrap() > 0, "{verdict:#}");

@@ -9,6 +9,7 @@
 
 // Support code.
 mod binary;
+mod figures;
 mod fixtures;
 mod prerequisites;
 mod sandbox;

@@ -9,7 +9,9 @@ use crate::sandbox::Sandbox;
 fn assert_valid(options: &str, evidence: &[&str]) -> Sandbox {
     require_java();
     let sandbox = Sandbox::new();
-    let (code, verdict) = sandbox.verdict(&format!("--rate 100 --scenario {options}"));
+    let (code, verdict) = sandbox.verdict(&format!(
+        "--rate 100 --set default-timers=false --scenario {options}"
+    ));
     assert_eq!(code, 0, "{verdict:#}");
     let report = fs::read_to_string(sandbox.results().join("latest/report.md")).unwrap();
     for text in evidence {
@@ -60,12 +62,16 @@ fn nightly_replacing_the_only_disk_loses_records_and_a_refused_operation_is_unkn
     // Kafka elects the returning broker only if it reports its new directory before it is unfenced.
     // If it loses that race, the partitions stay offline until the next periodic election.
     let elect = "--unclean-elections --broker-config unclean.leader.election.interval.ms=1000";
-    let (code, verdict) = sandbox.verdict(&format!("--scenario replace-disk {one_broker} {elect}"));
+    let (code, verdict) = sandbox.verdict(&format!(
+        "--scenario replace-disk --set default-timers=false {one_broker} {elect}"
+    ));
     assert_eq!(code, 1, "{verdict:#}");
 
     let steps = "title='t'\nsteps=[{wait='acknowledged'}, {operation='decommission', target='n1'}]";
     fs::write(sandbox.path().join("steps.toml"), steps).unwrap();
-    let (code, verdict) = sandbox.verdict(&format!("--scenario steps.toml {one_broker}"));
+    let (code, verdict) = sandbox.verdict(&format!(
+        "--scenario steps.toml --set default-timers=false {one_broker}"
+    ));
     assert_eq!(code, 2, "{verdict:#}");
     assert!(
         verdict["reason"]

@@ -16,7 +16,7 @@ fn a_mirror_catches_up_after_a_cut_and_loses_only_a_tail_with_its_primary() {
     assert_eq!(result["incidents"].as_array().unwrap().len(), 2);
     let cut = incident(&result, "link-cut");
     assert_eq!(cut["lost"], 0, "{cut:#}");
-    assert_eq!(cut["producer_downtime_ms"], 0, "{cut:#}");
+    assert_eq!(cut["write_downtime"]["ms"], 0, "{cut:#}");
     let destroyed = incident(&result, "site-destroyed");
     assert!(destroyed["lost"].as_u64() > Some(0), "{destroyed:#}");
     assert_eq!(destroyed["lost"], destroyed["mirror"]["tail"]);

@@ -5,6 +5,7 @@
 use std::fs;
 use std::process::Output;
 
+use plimsoll_report::figures::LossFigure;
 use plimsoll_report::numbers::{count, outage_ms};
 use plimsoll_report::{Effect, Outcome, index};
 use serde_json::Value;
@@ -16,10 +17,18 @@ use crate::sandbox::Sandbox;
 const SHARED: &str =
     "--simulate --seed 1 --rate 50 --partitions 1 --min-insync 2 --set default-timers=true";
 
-/// The keys of the acknowledged records, the lost ones and the write downtime, in each kind of JSON.
-const RUN_KEYS: [&str; 3] = ["acked", "lost_acked", "unavailable_ms"];
-const INCIDENT_KEYS: [&str; 3] = ["acked", "lost", "producer_downtime_ms"];
-const SOAK_KEYS: [&str; 3] = ["acked", "lost_acked", "writes_unavailable_ms_max"];
+/// The JSON pointers to the acknowledged records, the lost ones and the write downtime.
+const RUN_KEYS: [&str; 3] = ["/acked", "/lost_acked", "/figures/write_downtime/ms"];
+const INCIDENT_KEYS: [&str; 3] = ["/acked", "/lost", "/write_downtime/ms"];
+const CSV_COLUMNS: [&str; 3] = ["acked", "lost", "write_downtime_ms"];
+/// A soak has the totals, which predict nothing.
+const TOTAL_KEYS: [&str; 3] = ["/acked", "/lost_acked", "/unavailable_ms"];
+const SOAK_KEYS: [&str; 3] = ["/acked", "/lost_acked", "/writes_unavailable_ms_max"];
+
+/// Returns the numbers at `keys`. A downtime that is open has none, and counts as 0.
+fn numbers(json: &Value, keys: [&str; 3]) -> [u64; 3] {
+    keys.map(|key| json.pointer(key).and_then(Value::as_u64).unwrap_or(0))
+}
 
 /// A run, and what is known about it beforehand.
 struct Case {
@@ -45,6 +54,10 @@ struct Expected {
     sandbox: Sandbox,
     /// The acknowledged records, the lost ones and the write downtime in milliseconds.
     figures: [u64; 3],
+    /// The same with the downtime during a staged lag.
+    totals: [u64; 3],
+    /// What a table may say in place of the number of lost records.
+    loss: String,
 }
 
 impl Expected {
@@ -56,7 +69,12 @@ impl Expected {
         let verdict = fs::read_to_string(sandbox.results().join("latest/verdict.json")).unwrap();
         let verdict: Value = serde_json::from_str(&verdict).unwrap();
         let expected = Self {
-            figures: RUN_KEYS.map(|key| verdict[key].as_u64().expect(key)),
+            figures: numbers(&verdict, RUN_KEYS),
+            totals: numbers(&verdict, TOTAL_KEYS),
+            loss: serde_json::from_value::<Option<LossFigure>>(verdict["figures"]["loss"].clone())
+                .unwrap()
+                .map(|loss| loss.to_string())
+                .unwrap_or_default(),
             case,
             sandbox,
         };
@@ -107,7 +125,7 @@ impl Expected {
         let (names, values) = (lines.next().unwrap(), lines.next().unwrap());
         let field = |name: &str| values[names.iter().position(|other| *other == name).unwrap()];
         assert_eq!(field("result"), self.case.result.name());
-        let figures = INCIDENT_KEYS.map(|key| field(key).parse::<u64>().unwrap());
+        let figures = CSV_COLUMNS.map(|key| field(key).parse::<u64>().unwrap_or(0));
         assert_eq!(figures, self.figures, "{csv}");
     }
 
@@ -117,7 +135,7 @@ impl Expected {
         let json = stdout_json(&output);
         let configuration = &json["configurations"][0];
         assert_eq!(configuration["results"][self.case.result.name()], 1);
-        self.assert_figures(configuration, SOAK_KEYS);
+        assert_eq!(numbers(configuration, SOAK_KEYS), self.totals, "{json:#}");
         self.assert_files(&["summary.html", "summary.md"], Shows::Result);
 
         // The soak itself says whether anything is new, and what the settings permit is not.
@@ -151,8 +169,7 @@ impl Expected {
 
     #[track_caller]
     fn assert_figures(&self, json: &Value, keys: [&str; 3]) {
-        let figures = keys.map(|key| json[key].as_u64());
-        assert_eq!(figures, self.figures.map(Some), "{json:#}");
+        assert_eq!(numbers(json, keys), self.figures, "{json:#}");
     }
 
     #[track_caller]
@@ -197,13 +214,13 @@ impl Expected {
     fn assert_text(&self, place: &str, text: &str, shows: Shows) {
         let [acked, lost, downtime_ms] = self.figures;
         let mut parts = vec![self.case.result.to_string()];
-        if shows >= Shows::Loss && lost > 0 {
+        let found = words(text);
+        if shows >= Shows::Loss && lost > 0 && !found.contains(&words(&self.loss)) {
             parts.extend([count(acked), count(lost)]);
         }
         if shows >= Shows::Downtime && downtime_ms > 0 {
             parts.push(outage_ms(downtime_ms));
         }
-        let found = words(text);
         for part in parts {
             assert!(
                 found.contains(&words(&part)),

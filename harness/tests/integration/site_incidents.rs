@@ -153,7 +153,7 @@ fn a_comparison_names_the_spared_site_and_has_the_times_of_its_runs() {
     let result = &json["results"][0];
     let time = |ms: &Value| after_ms(ms.as_u64().unwrap());
     let recovery = time(&result["destroyed_sites"][0]["writes"]["resumed_ms"]);
-    let downtime = time(&result["producer_downtime_ms"]);
+    let downtime = time(&result["write_downtime"]["ms"]);
     let cell = format!("downtime {downtime}; recovery time; without west: {recovery}");
     assert!(report.contains(&cell), "{report}");
     let run = sandbox.path().join("layouts/latest");

@@ -127,7 +127,7 @@ fn a_comparison_sets_layouts_side_by_side() {
     let sandbox = Sandbox::new();
     let mut command = sandbox.command(&format!(
         "compare --simulate --seed 2 --rate 100 --set site-latency=20ms --set sites={TWO_SITES} \
-         --set sites={THREE_SITES} --out layouts"
+         --set sites={THREE_SITES} --out layouts --format full"
     ));
     let output = command.env("COLUMNS", "100").output().unwrap();
     assert_exit_code(&output, 0);

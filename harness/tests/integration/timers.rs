@@ -25,15 +25,11 @@ fn every_report_of_downtime_names_the_changed_timers() {
             "audit",
         ),
         (format!("compare {SHORT} --runs 1"), "compare", "compare"),
-        (
-            format!("soak {SHORT} --runs 1 --format full"),
-            "summary",
-            "summary",
-        ),
+        (format!("soak {SHORT} --runs 1"), "summary", "summary"),
         ("cap --mode raft".to_owned(), "cap", "cap"),
     ] {
         let mut texts = vec![printed(
-            &sandbox.run(&format!("{line} --simulate --seed 1")),
+            &sandbox.run(&format!("{line} --simulate --seed 1 --format full")),
         )];
         for name in [
             format!("{page}.md"),
@@ -59,9 +55,8 @@ fn nightly_an_audit_waits_for_the_default_request_timeout_of_java() {
     let incident = &audit["incidents"][0];
     assert_eq!(incident["status"], "survived", "{audit}");
     assert!(
-        incident["producer_downtime_ms"].as_u64() > Some(25_000),
+        incident["write_downtime"]["ms"].as_u64() > Some(25_000),
         "{audit}"
     );
-    let only_ours = serde_json::json!([{"name": "raw consumer timeout", "ms": 1500}]);
-    assert_eq!(audit["changed_timers"], only_ours);
+    assert_eq!(audit["changed_timers"], serde_json::json!([]));
 }

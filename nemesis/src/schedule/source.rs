@@ -24,6 +24,8 @@ pub struct Script {
     pub timers: Timers,
     /// How much longer than the cluster the clients may take to recover, in milliseconds.
     pub client_delay_ms: u64,
+    /// How long consumers stay with a replaced leader that still responds, in milliseconds.
+    pub metadata_age_ms: u64,
     /// How long a node may take to start, in milliseconds.
     pub start_limit_ms: u64,
     /// The number of services that the client instances use.
@@ -37,6 +39,7 @@ impl Script {
             source,
             timers: Timers::default(),
             client_delay_ms: 0,
+            metadata_age_ms: 0,
             start_limit_ms: 0,
             dependencies: 0,
         }

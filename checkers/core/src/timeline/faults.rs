@@ -32,6 +32,9 @@ pub struct FaultWindow {
     pub installed_ns: u64,
     /// The heal time, in nanoseconds since the start of the run. `None` if no heal was recorded.
     pub to_ns: Option<u64>,
+    /// When the harness began to heal it. A stored verdict does not have it.
+    #[serde(skip)]
+    pub heal_began_ns: Option<u64>,
     /// The properties of this kind of fault.
     pub description: FaultDescription,
     /// What this fault did. A stored verdict does not have it.
@@ -61,6 +64,7 @@ impl FaultWindow {
             from_ns: op.time,
             installed_ns: op.time,
             to_ns: None,
+            heal_began_ns: None,
             description: FaultDescription::of(&op.f, description),
             injection,
             rejections: Vec::new(),
@@ -125,12 +129,20 @@ impl FaultTracker {
                 self.started_ns.insert(id, op.time);
                 true
             }
-            Some((id, FaultPhase::Healed { rejections, .. })) => {
+            Some((
+                id,
+                FaultPhase::Healed {
+                    began_ns,
+                    rejections,
+                    ..
+                },
+            )) => {
                 let row = self.open.remove(&id);
                 let Some(window) = row.and_then(|row| self.windows.get_mut(row)) else {
                     return false;
                 };
                 window.to_ns = Some(op.time);
+                window.heal_began_ns = began_ns;
                 window.rejections = rejections;
                 true
             }

@@ -117,6 +117,7 @@ mod tests {
             installed_ns: from_ns,
             injection: Box::default(),
             rejections: Vec::new(),
+            heal_began_ns: None,
             to_ns,
         }
     }

@@ -24,7 +24,9 @@ fn assert_refused(prefix: &str, cases: &[(&str, &str)]) {
 
 #[test]
 fn the_user_overrides_the_scenario_which_overrides_the_system() {
-    let spec = parse("nodes=4 scenario=degraded-leader-network system=kafka-zookeeper").unwrap();
+    let line = "nodes=4 scenario=degraded-leader-network system=kafka-zookeeper";
+    assert_eq!(parse(line).unwrap().options().session_timeout.ms, 18_000);
+    let spec = parse(&format!("{line} default-timers=false")).unwrap();
     let options = spec.options();
     assert_eq!(
         (

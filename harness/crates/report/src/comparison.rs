@@ -24,7 +24,7 @@ pub struct ChartColumn {
     /// What it measures.
     pub title: String,
     /// A few words on how to read it, such as "lower is better".
-    pub hint: &'static str,
+    pub hint: String,
 }
 
 /// One configuration in the chart.
@@ -153,7 +153,7 @@ mod tests {
         let rows = [None, Some(0.0), Some(1.0), Some(2.0), Some(f64::INFINITY)].map(row);
         let columns = [ChartColumn {
             title: "downtime".to_owned(),
-            hint: "",
+            hint: "".to_owned(),
         }];
         let page = chart("layout", &columns, &rows).render().into_string();
         assert_eq!(page.matches("width:").count(), 3, "{page}");

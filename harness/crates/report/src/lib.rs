@@ -23,6 +23,7 @@ pub mod environment;
 pub mod escape;
 mod events;
 pub mod evidence;
+pub mod figures;
 pub mod index;
 pub mod input_cause;
 pub mod links;

@@ -67,6 +67,16 @@ pub fn duration_ms(ms: f64) -> String {
     }
 }
 
+/// Formats the value of a timer, in minutes if it is a whole number of them.
+pub fn setting_ms(ms: u64) -> String {
+    const MINUTE_MS: u64 = 60_000;
+    if ms >= MINUTE_MS && ms.is_multiple_of(MINUTE_MS) {
+        counted(ms / MINUTE_MS, "minute")
+    } else {
+        duration_ms(ms as f64)
+    }
+}
+
 /// Formats the time between two instants in nanoseconds.
 pub(crate) fn elapsed(from_ns: u64, to_ns: u64) -> String {
     duration_ms(to_ns.saturating_sub(from_ns) as f64 / 1e6)

@@ -95,6 +95,10 @@ fn longest(ops: &[Op], clients: Clients) -> Option<Stall> {
                 if !condition.is_ok_and(|condition| clients.are_awaited_by(&condition)) {
                     continue;
                 }
+                // Clients that stay with a replaced leader leave it by themselves, so that is only downtime.
+                if is_ruled_out && clients == Clients::Consumers {
+                    continue;
+                }
                 if !has_fault {
                     return None;
                 }

@@ -117,6 +117,10 @@ fn publish(
         _ if run.options.workload.is_external() => {
             say::raw(report.terminal(Screen::stderr()).trim_end());
         }
+        // The result of a watch is in its tables of topics and groups.
+        Format::Human if !run.effective.is_watching() => {
+            say::result(report.one_screen(Screen::stdout()).trim_end());
+        }
         Format::Human | Format::Full => say::result(report.terminal(Screen::stdout()).trim_end()),
     }
     let is_interrupted = report.outcome() == Outcome::Incomplete;
@@ -133,6 +137,7 @@ pub fn finished(
     Ok(Box::new(Finished {
         verdict: serde_json::from_str(&report.json())?,
         outcome: report.outcome(),
+        figures: report.figures().clone(),
         headline: report.headline(),
         dir: run.record.dir.path().to_owned(),
         cause: report.cause(),

@@ -26,6 +26,8 @@ pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
     let cluster = run.cluster;
     let scenario = run.effective.scenario.as_ref();
     let is_simulated = cluster.capabilities.has_virtual_time;
+    let description = &cluster.system.description;
+    let behavior = options.client_behavior(description);
     // The checker of a key-value store expects a replica on each of these nodes.
     let layout = cluster.layout_with_backup();
     let nodes = layout.nodes.iter();
@@ -62,6 +64,8 @@ pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
         settings: settings(run),
         settings_changed: settings_changed(run),
         changed_timers: changed_timers(run).0,
+        producer_metadata_age: options.producer_metadata_age(description),
+        consumer_metadata_age_ms: behavior.is_like_java.then_some(behavior.metadata_age_ms),
         environment: if is_simulated {
             plimsoll_report::environment::simulated()
         } else {

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use plimsoll_checkers::clients::library_causes::scenario_stall;
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::events::{
-    AfterExit, NodeExit, Phase, Stall, StepDone, StepOutcome, TopicGone,
+    AfterExit, NodeExit, Phase, Stall, StepDone, StepOutcome,
 };
-use plimsoll_checkers::{AnyVerdict, FaultWindow, Latency, quantile};
+use plimsoll_checkers::{FaultWindow, Latency, quantile};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::schedule::script::NodeGroup;
 use plimsoll_report::RunReport;
@@ -33,12 +33,6 @@ pub struct ScenarioMeasures {
     /// Whether writes could not resume, because no replica of a partition was running.
     #[serde(default)]
     pub lacked_replica: bool,
-    /// Whether the cluster lost the whole topic, so that its downtime had no end.
-    #[serde(default)]
-    pub has_lost_topic: bool,
-    /// The longer of a log's write and read downtime since a node was stopped, if the scenario had
-    /// blocked replication before that.
-    pub downtime_after_lag_ms: Option<u64>,
     /// The first rack of a loop over racks during whose outage either of them waited in vain.
     pub stalled_rack: Option<String>,
     /// The time from the first fault until the cluster had recovered.
@@ -73,10 +67,6 @@ impl ScenarioMeasures {
             writes_stalled_ms: stalls.writes_ms(),
             consumers_stalled_ms: stalls.consumers_ms(),
             lacked_replica: stalls.lacked_replica(),
-            has_lost_topic: history
-                .observations::<TopicGone>()
-                .any(|(_, gone)| gone.is_whole_topic),
-            downtime_after_lag_ms: downtime_after_lag_ms(faults, report.verdict()),
             stalled_rack: stalled_rack(history),
             incident_ms: until_recovery_ms(history, first_fault_ns(history)),
             active_ms: until_recovery_ms(history, first_action_ns(history)),
@@ -119,20 +109,6 @@ fn took_effect(history: &History, faults: &[FaultWindow]) -> BTreeMap<usize, boo
     };
     let steps = history.observations::<StepDone>();
     steps.filter_map(result).collect()
-}
-
-fn downtime_after_lag_ms(faults: &[FaultWindow], verdict: &AnyVerdict) -> Option<u64> {
-    let AnyVerdict::Log(log) = verdict else {
-        return None;
-    };
-    let (first, later) = faults.split_first()?;
-    if !first.blocks_replication() || log.totals.unavailable_ms.is_none() {
-        return None;
-    }
-    let stop = later.iter().find(|fault| fault.description.stops_node())?;
-    let outages = &log.detail.measures.unavailable;
-    let writes_ms = outages.writes.worst_since_ms(stop.from_ns / MS);
-    Some(writes_ms.max(outages.reads.worst_since_ms(stop.from_ns / MS)))
 }
 
 fn is_wipe_fatal(history: &History, faults: &[FaultWindow]) -> bool {

@@ -8,7 +8,7 @@ use plimsoll_report::setting_labels::{
     SITE_LATENCY,
 };
 use plimsoll_report::text::and_list;
-use plimsoll_spec::options::{Key, Options, Setting};
+use plimsoll_spec::options::{JAVA_RETRIES, Key, Options, Setting};
 use plimsoll_spec::scenario::Scenario;
 use plimsoll_systems::SystemChoice;
 use plimsoll_workloads::WorkloadChoice;
@@ -169,6 +169,7 @@ fn value(run: Run<'_>, options: &Options, scenario: Option<&Scenario>, key: Key)
             .map(|library| library.title.clone())
             .or(text)?,
         Key::Retries if options.client.is_library() => or("library default"),
+        Key::Retries if options.retries == Some(JAVA_RETRIES) => "unlimited".to_owned(),
         Key::Retries => or("0"),
         Key::RecordSize => text.map_or("minimal".to_owned(), |size| format!("{size} bytes")),
         Key::Keys | Key::Bug => text

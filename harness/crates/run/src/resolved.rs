@@ -56,6 +56,12 @@ pub struct ClusterFacts {
     pub has_kafka_jar: bool,
     /// The time after which a silent broker is fenced, in milliseconds.
     pub session_timeout_ms: u64,
+    /// The `request.timeout.ms` of the log workload's clients, if they behave as Java's do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request_timeout_ms: Option<u64>,
+    /// The same for `metadata.max.age.ms`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata_age_ms: Option<u64>,
     /// `offsets.topic.replication.factor`, if the brokers report it.
     pub offsets_replication_factor: Option<u16>,
     /// The timers that do not have their defaults.
@@ -83,6 +89,8 @@ pub struct ClusterFacts {
 impl ClusterFacts {
     pub(crate) fn new(run: Run<'_>) -> Self {
         let options = run.options;
+        let description = &run.cluster.system.description;
+        let behavior = options.client_behavior(description);
         let reported = |name| run.effective.broker_minimum(name);
         Self {
             brokers: options.nodes,
@@ -98,6 +106,8 @@ impl ClusterFacts {
             uses_zookeeper: run.effective.uses_zookeeper(),
             has_kafka_jar: run.cluster.has_kafka_jar,
             session_timeout_ms: options.session_timeout.ms,
+            request_timeout_ms: behavior.is_like_java.then_some(behavior.read_timeout_ms),
+            metadata_age_ms: behavior.is_like_java.then_some(behavior.metadata_age_ms),
             offsets_replication_factor: reported("offsets.topic.replication.factor"),
             default_replication_factor: reported("default.replication.factor"),
             transaction_replication_factor: reported("transaction.state.log.replication.factor"),

@@ -12,6 +12,7 @@ use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_engine::exit::error_chain;
 use plimsoll_engine::usage::{Culprits, NotApplicable, Unsupported, UsageError};
 use plimsoll_report::comparison::SmallTimeline;
+use plimsoll_report::figures::Figures;
 use plimsoll_report::sites::SiteMap;
 use plimsoll_report::{Outcome, TestedSystem};
 use serde::de::DeserializeOwned;
@@ -46,6 +47,8 @@ pub struct Finished {
     pub verdict: serde_json::Value,
     /// The result that the run's report shows.
     pub outcome: Outcome,
+    /// The loss and the downtime, with what ended them.
+    pub figures: Figures,
     /// The first sentence of the report. Only for display.
     pub headline: String,
     /// The run directory.

@@ -15,12 +15,14 @@ const MIN_ACKS_MAX: f64 = 250.0;
 
 /// Returns the steps that the session runs.
 pub fn script(run: Run<'_>) -> Script {
+    let description = &run.cluster.system.description;
     Script {
         source: step_source(run),
         // A step's duration refers to the configured timers, without an allowance for controller failover.
         timers: run.options.timers(0),
-        client_delay_ms: run.options.client_delay_ms(),
-        start_limit_ms: run.cluster.system.description.start_limit.ms,
+        client_delay_ms: run.options.client_delay_ms(description),
+        metadata_age_ms: run.options.client_behavior(description).metadata_age_ms,
+        start_limit_ms: description.start_limit.ms,
         dependencies: run.cluster.dependencies.len(),
     }
 }

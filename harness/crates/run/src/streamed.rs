@@ -94,7 +94,7 @@ mod tests {
                 Anomaly::LostWrite,
             ),
             (
-                "seed=1 scenario=isr-shrink-kill-leader acks=1 unclean-elections",
+                "seed=1 scenario=isr-shrink-kill-leader acks=1 unclean-elections default-timers=false",
                 Validity::Valid,
                 Anomaly::VanishedRead,
             ),

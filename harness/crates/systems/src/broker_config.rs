@@ -26,6 +26,37 @@ impl BrokerConfig {
         pairs.collect::<Result<_, _>>().map(BrokerConfig)
     }
 
+    /// Parses settings of which some have several values, as in `linger.ms=0,50,batch.size=1024`, and
+    /// returns every combination. Returns `None` if none has several, or if there are too many.
+    pub fn parse_combinations(text: &str) -> Option<Vec<BrokerConfig>> {
+        let mut settings: Vec<(&str, Vec<&str>)> = Vec::new();
+        for part in pairs(text) {
+            match part.split_once('=') {
+                Some((name, value)) => settings.push((name, vec![value])),
+                None => settings.last_mut()?.1.push(part),
+            }
+        }
+        let mut combinations = vec![BrokerConfig::default()];
+        for (name, values) in settings {
+            let choices = values
+                .iter()
+                .map(|value| Self::parse(&format!("{name}={value}")).ok());
+            let choices: Vec<BrokerConfig> = choices.collect::<Option<_>>()?;
+            if combinations.len() * choices.len() > COMBINATIONS_MAX {
+                return None;
+            }
+            let extend = |base: &BrokerConfig| {
+                Vec::from_iter(
+                    choices
+                        .iter()
+                        .map(|choice| BrokerConfig([&base.0[..], &choice.0].concat())),
+                )
+            };
+            combinations = combinations.iter().flat_map(extend).collect();
+        }
+        (combinations.len() > 1).then_some(combinations)
+    }
+
     /// Converts the settings into names and values.
     pub fn pairs(self) -> Vec<(String, String)> {
         self.0
@@ -76,6 +107,9 @@ impl BrokerConfig {
         lines.collect::<Vec<_>>().join("\n")
     }
 }
+
+/// No comparison has more configurations.
+const COMBINATIONS_MAX: usize = 1000;
 
 /// Splits `text` at commas outside brackets.
 fn pairs(text: &str) -> Vec<&str> {

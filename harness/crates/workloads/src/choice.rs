@@ -159,7 +159,10 @@ const LOG: WorkloadProperties = WorkloadProperties {
     checks_retention: true,
     explains_losses: true,
     measures_sites: true,
-    raw_timeouts: &[(RAW_CONSUMER_TIMER, log::READ_TIMEOUT_MS)],
+    raw_timeouts: &[(
+        RAW_CONSUMER_TIMER,
+        log::ClientBehavior::EAGER.read_timeout_ms,
+    )],
     ..BASE
 };
 const PIPELINE: WorkloadProperties = WorkloadProperties {

@@ -153,7 +153,7 @@ fn a_producer_that_aborts_after_its_close_is_a_finding() {
         steps = [{ wait = "acknowledged", count = 5 }, { clients = "close" }]
     "#;
     std::fs::write(dir.path().join("close.toml"), scenario).unwrap();
-    let options = "--set isolation=none --scenario close.toml --seed 1";
+    let options = "--set isolation=none --scenario close.toml --set default-timers=false --seed 1";
     let verdict = stdout_json(&run(dir.path(), &fake_ack_client(), options));
     assert_eq!(verdict["anomaly_counts"]["client-crash"], 1, "{verdict:#}");
 }

@@ -103,6 +103,7 @@ static-membership = true
 broker-config = "group.consumer.session.timeout.ms=30000"
 churn = "none"
 app-instances = 1
+default-timers = false
 partitions = 1
 rate = 20
 "#;

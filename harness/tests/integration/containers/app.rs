@@ -56,7 +56,7 @@ fn nightly_a_service_that_the_application_names_is_a_dependency() {
         let services = [app, other("prices"), other("dashboard")].concat();
         let fixture = with_services(&services, &fixture_path("apps/priced.py"));
         let mut run = fixture
-            .test("--app-service copier --scenario dependency-drops --set control-runs=none");
+            .test("--app-service copier --scenario dependency-drops --set default-timers=false --set control-runs=none");
         let output = run.output().unwrap();
         assert_exit_code(&output, code);
     }
@@ -69,7 +69,7 @@ fn nightly_service_is_scaled_and_supports_every_fault() {
     fixture.write("faults.toml", EVERY_FAULT);
     let before = fixture.inventory();
     let mut run = fixture
-        .test("--workload app --app-service copier --scenario faults.toml --set control-runs=none");
+        .test("--workload app --app-service copier --scenario faults.toml --set default-timers=false --set control-runs=none");
     assert_every_fault(&fixture.path(""), &run.output().unwrap());
     assert_eq!(fixture.inventory(), before);
 }

@@ -71,7 +71,7 @@ fn unmodified_file_supports_every_fault_and_preserves_existing_data() {
     let before = (fixture.inventory(), data());
 
     fixture.write("faults.toml", EVERY_KIND);
-    let verdict = run_valid(&mut fixture.test("--scenario faults.toml"));
+    let verdict = run_valid(&mut fixture.test("--scenario faults.toml --set default-timers=false"));
     assert_eq!(verdict["faults"], 6, "{verdict:#}");
     assert!(
         verdict["leader_changes"].as_u64().unwrap() > 0,
@@ -101,7 +101,7 @@ fn running_cluster_is_healed_after_sigkill_and_can_be_tested_again() {
 
     fixture.write("faults.toml", ALL_NODES_FAULTY);
     let mut run = fixture.start_until(
-        "--set in-place=true --scenario faults.toml",
+        "--set in-place=true --scenario faults.toml --set default-timers=false",
         "docker ps -q -f name=$NAME -f status=paused",
     );
     let is_down = || fixture.shell("docker inspect -f {{.State.Status}} $NAME-a") == "exited\n";

@@ -40,7 +40,8 @@ fn storage_faults_act_on_a_copy_and_leave_nothing_behind() {
     fixture.write("data/quorum.log", "precious");
     fixture.write("faults.toml", STORAGE_FAULTS);
     let before = (fixture.inventory(), host_mounts());
-    let verdict = run_valid(&mut fixture.test("--scenario faults.toml --strict"));
+    let verdict =
+        run_valid(&mut fixture.test("--scenario faults.toml --set default-timers=false --strict"));
     assert_eq!(verdict["faults"], 3, "{verdict:#}");
     let report = fs::read_to_string(fixture.path("results/latest/report.md")).unwrap();
     for evidence in [

@@ -226,9 +226,9 @@ fn sighup_is_ignored_under_nohup() {
     eventually("a record", || journal.exists());
     send_signal(&run, Signal::SIGHUP);
     let output = run.wait_with_output().unwrap();
-    let message = printed(&output);
+    let (message, progress) = (printed(&output), crate::binary::stderr(&output));
     assert!(
-        message.contains("PASSED") && !message.contains("stop"),
+        message.contains("PASSED") && !progress.contains("stop"),
         "{message}"
     );
 }

@@ -29,7 +29,7 @@ fn a_retry_duplicates_an_applied_request_unless_the_producer_is_idempotent() {
     ]
     .map(|fault| format!("{{inject='{fault}', api='Produce'}}"))
     .join(", {wait='acknowledged', count=5}, ");
-    for (options, duplicates) in [("--retries 5", 3), ("--retries 5 --idempotent", 0)] {
+    for (options, duplicates) in [("--idempotent=false", 3), ("", 0)] {
         let (code, verdict) = run_steps(&steps, options);
         assert_eq!(code, 0, "{verdict:#}");
         assert_eq!(verdict["faults"], 4);

@@ -117,7 +117,7 @@ fn compare_soak_merge_and_check_report_the_losses_of_their_runs() {
         }
         assert!(lossy["lost"].as_u64() > Some(0), "{lossy:#}");
         assert_eq!(safe["lost"], 0);
-        assert!(safe["producer_downtime_ms"].as_u64() > Some(0), "{safe:#}");
+        assert!(safe["write_downtime"]["kind"] == "open", "{safe:#}");
         let headline = compared["headline"].as_str().unwrap();
         assert!(headline.starts_with("1 of 2 configurations lost records"));
 

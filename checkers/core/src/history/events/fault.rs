@@ -45,6 +45,10 @@ pub enum FaultPhase {
     },
     /// It was removed, and the nodes that it stopped serve again.
     Healed {
+        /// When the harness began to remove it, in nanoseconds since the start of the run. `None` if it
+        /// ended by itself.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        began_ns: Option<u64>,
         /// The packet counts of each impaired link.
         #[serde(default)]
         links: Vec<Json>,

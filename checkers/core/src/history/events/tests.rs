@@ -18,6 +18,7 @@ fn each_phase_of_a_fault_is_read_back() {
             injection: Box::default(),
         },
         FaultPhase::Healed {
+            began_ns: Some(7),
             links: Vec::new(),
             requests: vec!["released as planned; the broker accepted it".to_owned()],
             applied_late: 0,

@@ -91,6 +91,12 @@ pub struct Header {
     /// How long a reported ISR can be out of date, in milliseconds (before KIP-497).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub isr_report_lag_ms: Option<u64>,
+    /// The setting after which a producer that gets no error looks for a new leader, if it is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub producer_metadata_age: Option<ChangedTimer>,
+    /// The `metadata.max.age.ms` of the consumers, if they behave as Kafka's Java consumer does.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub consumer_metadata_age_ms: Option<u64>,
     /// The planned duration of the workload, in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time_limit_ms: Option<u64>,

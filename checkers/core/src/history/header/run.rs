@@ -99,8 +99,8 @@ impl ClientLimits {
     pub const ASSUMED_ATTEMPTS: u32 = 4;
 }
 
-/// A timer of a broker or client that does not have its usual default.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A timer of a broker or client, with the value that it had in a run.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ChangedTimer {
     /// The name of the setting.
     pub name: String,

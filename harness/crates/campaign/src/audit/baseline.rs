@@ -92,16 +92,17 @@ pub(crate) fn regression(
     let downtimes = [
         (
             "write",
-            before.producer_downtime_ms,
-            now.producer_downtime_ms,
+            before.figures.write_downtime,
+            now.figures.write_downtime,
         ),
         (
             "read",
-            before.consumer_downtime_ms,
-            now.consumer_downtime_ms,
+            before.figures.read_downtime,
+            now.figures.read_downtime,
         ),
     ];
-    downtimes.into_iter().find_map(|(kind, before_ms, now_ms)| {
+    downtimes.into_iter().find_map(|(kind, earlier, later)| {
+        let (before_ms, now_ms) = (earlier?.own_ms(), later?.own_ms());
         let limit_ms = before_ms?
             .saturating_mul(NOISE_FACTOR)
             .saturating_add(DOWNTIME_MARGIN_MS);
@@ -122,7 +123,7 @@ fn had_looser_limit(before: &Summary, kind: FailureKind, limits: &Thresholds) ->
     let exceeds_limit = match kind {
         FailureKind::Loss => !before.has_gap() && mean(before.lost) > Some(limits.max_lost),
         FailureKind::Duplicates => mean(before.duplicated) > limits.max_duplicates,
-        FailureKind::Downtime => before.limited_downtime_ms() > limits.max_downtime_ms,
+        FailureKind::Downtime => before.figures.own_downtime_ms() > limits.max_downtime_ms,
         _ => false,
     };
     exceeds_limit && !before.has(kind)

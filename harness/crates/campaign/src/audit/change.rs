@@ -11,7 +11,9 @@ use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::config_names::{
     BROKER_FLUSH, BROKER_SESSION, MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS, ZOOKEEPER_SESSION,
 };
-use plimsoll_spec::options::{Acks, Flush, Key, Overrides, Setting};
+use plimsoll_spec::options::{
+    Acks, Flush, Key, METADATA_MAX_AGE, Overrides, REQUEST_TIMEOUT, Setting,
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -47,6 +49,8 @@ pub(crate) enum Change {
     TransactionMinInsync(u16),
     BrokerSessionMs(u64),
     ZookeeperSessionMs(u64),
+    RequestTimeoutMs(u64),
+    MetadataAgeMs(u64),
     SyncBatches,
     /// Moves controllers so that no site has half of them.
     SpreadControllers,
@@ -58,6 +62,8 @@ pub(crate) enum Change {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Scope {
     Producer,
+    /// Both producers and consumers.
+    Clients,
     Topic,
     Broker,
     /// A feature level, which `kafka-features` sets.
@@ -104,6 +110,8 @@ impl Change {
             Self::TransactionMinInsync(count) => property("transaction.state.log.min.isr", &count),
             Self::BrokerSessionMs(ms) => property(BROKER_SESSION, &ms),
             Self::ZookeeperSessionMs(ms) => property(ZOOKEEPER_SESSION, &ms),
+            Self::RequestTimeoutMs(ms) => property(REQUEST_TIMEOUT, &ms),
+            Self::MetadataAgeMs(ms) => property(METADATA_MAX_AGE, &ms),
             Self::SyncBatches => property(TOPIC_FLUSH, &1),
             Self::SpreadControllers => property("controllers", &"in three sites"),
             Self::Volumes => property("data", &"on volumes"),
@@ -119,9 +127,12 @@ impl Change {
     /// Returns the name of the setting, or of its default, in `server.properties`.
     pub(crate) fn broker_name(self) -> Option<&'static str> {
         match self {
-            Self::AcksAll | Self::Idempotence | Self::EligibleLeaderReplicas | Self::Volumes => {
-                None
-            }
+            Self::AcksAll
+            | Self::Idempotence
+            | Self::RequestTimeoutMs(_)
+            | Self::MetadataAgeMs(_)
+            | Self::EligibleLeaderReplicas
+            | Self::Volumes => None,
             Self::ReplicationFactor(_) => Some(DEFAULT_REPLICAS),
             Self::SyncBatches => Some(BROKER_FLUSH),
             _ => Some(self.name()),
@@ -141,6 +152,8 @@ impl Change {
             | Self::OffsetsReplicationFactor(_)
             | Self::TransactionReplicationFactor(_)
             | Self::TransactionMinInsync(_)
+            | Self::RequestTimeoutMs(_)
+            | Self::MetadataAgeMs(_)
             | Self::SpreadControllers
             | Self::Volumes => return None,
             Self::BrokerSessionMs(ms) | Self::ZookeeperSessionMs(ms) => {
@@ -164,6 +177,7 @@ impl Change {
         });
         match self {
             Self::AcksAll | Self::Idempotence => Scope::Producer,
+            Self::RequestTimeoutMs(_) | Self::MetadataAgeMs(_) => Scope::Clients,
             Self::EligibleLeaderReplicas => Scope::Feature,
             Self::SpreadControllers => Scope::Placement,
             Self::Volumes => Scope::Volumes,
@@ -201,6 +215,8 @@ impl Change {
             Self::Volumes => facts.volatile_data.is_empty(),
             // Only the map of a run shows this.
             Self::SpreadControllers => false,
+            Self::RequestTimeoutMs(ms) => facts.request_timeout_ms == Some(ms),
+            Self::MetadataAgeMs(ms) => facts.metadata_age_ms == Some(ms),
         }
     }
 
@@ -222,6 +238,10 @@ impl Change {
             Self::BrokerSessionMs(_) | Self::ZookeeperSessionMs(_) => (
                 "can cause needless failovers",
                 "A garbage collection or network delay that outlasts the shorter timeout causes a needless failover.",
+            ),
+            Self::RequestTimeoutMs(_) => (
+                "can cause needless retries",
+                "A client gives up on a broker that is only slow, and sends its request again.",
             ),
             Self::MinInsyncOverSites(_) => (
                 "can stop writes while a site is down",
@@ -307,11 +327,14 @@ pub(crate) fn apply(changes: &[Change], setup: &Overrides, facts: &ClusterFacts)
         for option in [Key::BrokerConfig, Key::TopicConfig, Key::ClientConfig] {
             edit_pairs(&mut changed, option, |pairs| pairs.filter(is_other));
         }
+        let config = if scope == Scope::Clients {
+            Key::ClientConfig
+        } else {
+            Key::BrokerConfig
+        };
         match change.option() {
             Some(setting) => changed.set(setting),
-            None => edit_pairs(&mut changed, Key::BrokerConfig, |pairs| {
-                pairs.with(name, &value)
-            }),
+            None => edit_pairs(&mut changed, config, |pairs| pairs.with(name, &value)),
         }
     }
     changed
@@ -357,6 +380,7 @@ pub(crate) fn properties(changes: &[Change], setup: &Overrides, facts: &ClusterF
     let section = |(scope, lines): (Scope, String)| {
         let place = match scope {
             Scope::Producer => "Producer",
+            Scope::Clients => "Producer and consumer",
             Scope::Topic if facts.like_topic.is_some() => {
                 "Topic: set these where the project creates its topics"
             }

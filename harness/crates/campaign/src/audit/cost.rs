@@ -12,13 +12,17 @@ pub(crate) const NOISE_SHARE_MIN: f64 = 0.2;
 /// widths alone could not tell a range of 10 to 20 ms from 1 ms.
 const CLEAR_RATIO: f64 = 2.0;
 
+/// The cost of waiting for followers, with its condition.
+pub(crate) const WAITS_FOR_LAG: &str =
+    "writes wait while a follower lags, for as long as replica.lag.time.max.ms";
+
 type Measure = (&'static str, fn(&Measurements) -> Option<f64>);
 
 const MEASURES: [Measure; 3] = [
     ("median latency", |run| run.totals.latency_ms.p50),
     ("p99 latency", |run| run.totals.latency_ms.p99),
     ("write downtime in a broker crash", |run| {
-        Some(run.totals.unavailable_ms? as f64)
+        Some(run.figures.write_downtime?.own_ms()? as f64)
     }),
 ];
 

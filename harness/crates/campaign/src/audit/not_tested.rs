@@ -4,6 +4,7 @@
 //! applies the rule for a pass.
 
 use plimsoll_checkers::{Coverage, Validity};
+use plimsoll_report::figures::DowntimeFigure;
 use plimsoll_spec::options::{Key, Overrides};
 
 use super::catalog::application::{self, Incident};
@@ -41,7 +42,9 @@ pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut Meas
     } else if hides_lost_writes {
         run.not_tested =
             Some("a later write to a register hides a lost one; use --workload set".to_owned());
-        run.totals.lost_acked.take_if(|lost| *lost == 0);
+        if run.totals.lost_acked == Some(0) {
+            (run.totals.lost_acked, run.figures.loss) = (None, None);
+        }
     }
 }
 
@@ -108,10 +111,12 @@ fn untested_downtime(run: &Measurements, limits: &Thresholds) -> Option<&'static
     if limits.max_downtime_ms.is_none() || run.detail.mirror.is_some() {
         return None;
     }
-    if run.totals.unavailable_ms.is_none() {
+    let is_known =
+        |figure: Option<DowntimeFigure>| figure.and_then(DowntimeFigure::own_ms).is_some();
+    if !is_known(run.figures.write_downtime) {
         return Some("--max-downtime is set, but write downtime was not measured");
     }
-    if run.totals.reads_unavailable_ms.is_none() {
+    if !is_known(run.figures.read_downtime) {
         return Some(
             "--max-downtime is set, but consumers committed or received records too rarely to measure their downtime",
         );

@@ -68,6 +68,7 @@ pub(crate) fn publish(
         dir.path(),
         "audit",
         &|medium| report.document(medium),
+        report.brief(),
         &json,
         format,
     )

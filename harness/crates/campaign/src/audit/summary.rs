@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::{Anomaly, Conclusion, Coverage, SiteMeasures, Validity};
+use plimsoll_report::figures::{Exposure, Figures, LossFigure};
 use plimsoll_report::numbers::{after_ms, sum_measured};
 use plimsoll_report::text::join;
 use plimsoll_report::{Effect, Outcome};
@@ -56,11 +57,9 @@ pub(crate) struct Summary {
     pub missing: Option<u64>,
     pub duplicated: Option<u64>,
     pub reordered: Option<u64>,
-    pub producer_downtime_ms: Option<u64>,
-    pub consumer_downtime_ms: Option<u64>,
-    /// The part of the downtime that the limit applies to, if the incident first blocks replication.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub downtime_after_lag_ms: Option<u64>,
+    /// The worst figures of the runs, with what ended them.
+    #[serde(flatten)]
+    pub figures: Figures,
     pub latency_p50_ms: Option<f64>,
     pub latency_p99_ms: Option<f64>,
     /// The writes during faults on sites, in the run that decided the status.
@@ -193,9 +192,7 @@ impl Summary {
             missing: sum(|run| run.detail.missing_unacknowledged),
             duplicated: sum(|run| run.totals.duplicates),
             reordered: sum(|run| run.reordered),
-            producer_downtime_ms: max(|run| run.totals.unavailable_ms),
-            consumer_downtime_ms: max(|run| run.totals.reads_unavailable_ms),
-            downtime_after_lag_ms: max(|run| run.detail.downtime_after_lag_ms),
+            figures: Figures::worst(runs.iter().map(|run| &run.figures)),
             latency_p50_ms: slowest(|run| run.totals.latency_ms.p50),
             latency_p99_ms: slowest(|run| run.totals.latency_ms.p99),
             sites: decisive_run
@@ -231,10 +228,28 @@ impl Summary {
         Some(sum?.div_ceil(self.failed_runs.max(1) as u64))
     }
 
-    /// Returns the downtime that `--max-downtime` applies to.
-    pub(crate) fn limited_downtime_ms(&self) -> Option<u64> {
-        let longest_ms = self.producer_downtime_ms.max(self.consumer_downtime_ms);
-        self.downtime_after_lag_ms.or(longest_ms)
+    /// Returns the write downtime in milliseconds, unless it is open or was not measured.
+    pub(crate) fn write_downtime_ms(&self) -> Option<u64> {
+        self.figures.write_downtime?.ms()
+    }
+
+    /// Does the same for reads.
+    pub(crate) fn read_downtime_ms(&self) -> Option<u64> {
+        self.figures.read_downtime?.ms()
+    }
+
+    /// Says what was lost, if the scenario and not the system has decided the number of records.
+    pub(crate) fn loss_figure(&self) -> Option<String> {
+        match &self.figures.loss {
+            None
+            | Some(
+                LossFigure::Measured { .. }
+                | LossFigure::Staged {
+                    exposure: Exposure::RandomFaults,
+                },
+            ) => None,
+            Some(figure) => Some(figure.to_string()),
+        }
     }
 
     /// Returns a suspected bug that `before` did not have. One bug shows as different anomalies from run
@@ -269,7 +284,7 @@ impl Summary {
                 FailureKind::Duplicates => {
                     self.per_failed_run(self.duplicated) > limits.max_duplicates
                 }
-                FailureKind::Downtime => self.limited_downtime_ms() > limits.max_downtime_ms,
+                FailureKind::Downtime => self.figures.own_downtime_ms() > limits.max_downtime_ms,
                 _ => true,
             }
     }
@@ -280,7 +295,7 @@ impl Summary {
         // An inconclusive scenario may have ended between the loss of the primary and the failover.
         let is_known = !has_failover && self.status != Status::Inconclusive;
         if is_known {
-            self.producer_downtime_ms
+            self.write_downtime_ms()
         } else {
             None
         }

@@ -9,6 +9,7 @@ use plimsoll_checkers::mirror::{Alarm, GapFigures, MirrorFigures};
 use plimsoll_checkers::{Anomaly, LostSite, Totals, Validity, Verdict};
 use plimsoll_clusters::{ProjectTopic, VolatileData, resolve};
 use plimsoll_engine::usage::{NotApplicable, Unsupported};
+use plimsoll_report::figures::{DowntimeFigure, Figures, LossFigure, Until};
 use plimsoll_report::{Effect, Outcome};
 use plimsoll_run::{ClusterFacts, Finished};
 use plimsoll_spec::options::{Key, Overrides};
@@ -52,6 +53,30 @@ pub(super) fn manifest(incidents: &[&str]) -> AuditManifest {
     }
 }
 
+/// Gives `run` the figures of its totals and stalls, unless the test has set others.
+fn add_figures(run: &mut Measurements) {
+    let downtime = |ms: Option<u64>, stalled_ms: Option<u64>| match stalled_ms {
+        Some(_) => Some(DowntimeFigure::Open(Until::Healed { recovery_ms: ms })),
+        None => ms.map(|ms| DowntimeFigure::Measured { ms }),
+    };
+    let (totals, figures) = (&run.totals, &mut run.figures);
+    let replaced = run.detail.sites.down_until_replaced_ms();
+    let recovery_ms = run.detail.sites.resumed_after_destruction_ms();
+    figures.write_downtime = (figures.write_downtime)
+        .or(replaced.and(Some(DowntimeFigure::Open(Until::Replaced))))
+        .or(downtime(
+            recovery_ms.or(totals.unavailable_ms),
+            run.writes_stalled_ms,
+        ));
+    let reads = downtime(totals.reads_unavailable_ms, run.consumers_stalled_ms);
+    figures.read_downtime = figures.read_downtime.or(reads);
+    let ms = totals.lost_ms;
+    let loss = totals
+        .lost_acked
+        .map(|records| LossFigure::Measured { records, ms });
+    figures.loss = figures.loss.take().or(loss);
+}
+
 /// Returns a valid run on three brokers with Kafka's default `min.insync.replicas`.
 pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> RunEnd {
     let mut run = Measurements {
@@ -70,6 +95,7 @@ pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> RunEnd {
             reads_unavailable_ms: Some(9000),
             ..Totals::default()
         },
+        figures: Figures::default(),
         reordered: None,
         writes_stalled_ms: None,
         consumers_stalled_ms: None,
@@ -98,6 +124,7 @@ pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> RunEnd {
         detail: Default::default(),
     };
     edit(&mut run);
+    add_figures(&mut run);
     if run.result == Outcome::Passed {
         run.result = result_of(&run);
     }
@@ -617,7 +644,7 @@ fn a_downtime_limit_does_not_count_the_time_in_which_replication_was_blocked() {
         let result = audit(&manifest, |_| {
             run(|run| {
                 run.totals.unavailable_ms = Some(63_000);
-                run.detail.downtime_after_lag_ms = Some(after_lag_ms);
+                run.figures.write_downtime = Some(DowntimeFigure::Measured { ms: after_lag_ms });
             })
         });
         assert_eq!(result.valid, valid, "{after_lag_ms}");
@@ -816,6 +843,10 @@ fn read_from_verdict(counts: &[(&'static str, u64)]) -> RunEnd {
         verdict.counts.insert(name, count);
     }
     let finished = Finished {
+        figures: Figures {
+            write_downtime: Some(DowntimeFigure::Measured { ms: 0 }),
+            ..Figures::default()
+        },
         verdict: serde_json::to_value(verdict).unwrap(),
         outcome: Outcome::Passed,
         headline: String::new(),

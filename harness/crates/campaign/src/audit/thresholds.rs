@@ -2,8 +2,9 @@
 
 use plimsoll_checkers::Validity;
 use plimsoll_checkers::mirror::MirrorFigures;
+use plimsoll_report::figures::{DowntimeFigure, Until};
 use plimsoll_report::numbers::{count, counted, duration_ms};
-use plimsoll_report::text::{join, text_if};
+use plimsoll_report::text::join;
 use serde::{Deserialize, Serialize};
 
 use crate::driver::record::Measurements;
@@ -101,19 +102,17 @@ impl Thresholds {
 
     fn downtime(&self, run: &Measurements) -> Option<String> {
         let limit_ms = self.max_downtime_ms?;
-        let longest_ms = run
-            .totals
-            .unavailable_ms
-            .max(run.totals.reads_unavailable_ms);
-        // For how long blocked replication stops writes is the scenario's choice, and not the cluster's.
-        let after_lag_ms = run.detail.downtime_after_lag_ms;
-        let ms = after_lag_ms.or(longest_ms)?;
-        let part = text_if(
-            after_lag_ms.is_some(),
-            ", not counting the blocked replication,",
-        );
-        (ms > limit_ms)
-            .then(|| format!("{} of downtime{part} exceeds {}", time(ms), time(limit_ms)))
+        let ms = run.figures.own_downtime_ms().filter(|ms| *ms > limit_ms)?;
+        let limit = time(limit_ms);
+        Some(match run.figures.read_downtime {
+            Some(reads @ DowntimeFigure::Open(Until::Refresh { limit_ms })) if limit_ms == ms => {
+                format!(
+                    "consumers stay with the old leader {}, which exceeds {limit}",
+                    reads.remark()
+                )
+            }
+            _ => format!("{} of downtime exceeds {limit}", time(ms)),
+        })
     }
 
     /// Returns for how long writes were awaited in vain, unless that is acceptable.

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use plimsoll_report::document::{Block, Document, Section};
+use plimsoll_report::document::{Block, Brief, Document, Section};
 use serde_json::{Value, json};
 
 use super::classification::CapClass;
@@ -58,10 +58,19 @@ fn publish_with_result(
     let headline = document.headline.text.clone();
     json["result"] = json!(conclusion.outcome);
     json["headline"] = json!(headline);
+    let blocks = document.sections.iter().flat_map(|section| &section.blocks);
+    let mut blocks = document.summary.iter().chain(blocks);
+    let main_table = blocks.find(|block| matches!(block, Block::Table(_)));
+    let brief = Brief {
+        overview: Vec::from_iter(main_table.cloned()),
+        headline: document.headline.clone(),
+        next_steps: Vec::new(),
+    };
     publish(
         dir,
         "cap",
         &|_| document.clone(),
+        brief,
         &json,
         options.test.format,
     )?;

@@ -223,7 +223,13 @@ impl Comparison {
     /// Returns whether the configurations differ in an option.
     pub(crate) fn varies(&self, key: Key) -> bool {
         let mut pairs = self.configurations.windows(2);
-        pairs.any(|pair| pair[0].get(key) != pair[1].get(key))
+        // A producer's idempotence follows its acks, which is then the option that is varied.
+        let is_implied = key == Key::Idempotent
+            && self
+                .configurations
+                .iter()
+                .all(|own| !own.spec.is_set(key) && !own.spec.is_set(Key::ClientConfig));
+        !is_implied && pairs.any(|pair| pair[0].get(key) != pair[1].get(key))
     }
 
     pub(crate) fn has_incidents(&self) -> bool {

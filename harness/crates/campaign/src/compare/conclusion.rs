@@ -143,7 +143,7 @@ impl ComparisonResult<'_> {
         let scope = if self.runs.iter().all(|run| run.totals.faults == Some(0)) {
             "No fault was injected, so fault tolerance was not tested."
         } else if self.comparison.has_incidents() {
-            "Only the incidents below were tested. Others may cause a loss too, and an audit runs all of them."
+            "An audit tests more incidents, which may cause a loss too."
         } else {
             "Other faults may give other results."
         };
@@ -176,7 +176,7 @@ impl ComparisonResult<'_> {
             (number(|row| row.missing() > Some(0)), "had missing records"),
             // No layout takes writes on both sides of a cut, so one side's outage does not count.
             (
-                number(|row| row.downtime().is_endless()),
+                number(|row| row.has_stopped()),
                 "stopped taking writes until a fault ended",
             ),
             (number(has_duplicates_at_worst), "had duplicates"),
@@ -238,7 +238,7 @@ fn fix(best: &[Tradeoff<'_>], all: &[Tradeoff<'_>]) -> String {
             "These runs show no safer choice. `plimsoll audit` looks for a setting that helps.",
         );
     };
-    let has_stopped = first.downtime().is_endless();
+    let has_stopped = first.has_stopped();
     let have_passed = best.iter().all(|row| row.outcome() == Outcome::Passed);
     let merit = if has_stopped {
         "lost nothing, but stopped taking writes"

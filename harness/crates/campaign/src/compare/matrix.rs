@@ -104,7 +104,7 @@ impl ComparisonResult<'_> {
         join(sentences, " ")
     }
 
-    fn problems(&self) -> Vec<Item> {
+    pub(super) fn problems(&self) -> Vec<Item> {
         let explain = |result: &ConfigurationResult| {
             let is_unexplained = result.unknown > 0
                 || result.records.iter().any(|record| record.is_refused())
@@ -134,6 +134,9 @@ fn recoveries(result: &ConfigurationResult) -> Vec<String> {
 /// Returns the end of a line about lost records: the length of time in which they were acknowledged.
 fn lost_time(result: &ConfigurationResult) -> String {
     let summary = &result.summary;
+    if summary.loss_figure().is_some() {
+        return String::new();
+    }
     match (summary.lost, summary.lost_ms) {
         (Some(1..), Some(ms)) if summary.runs == 1 => format!(": {} of writes", after_ms(ms)),
         (Some(1..), Some(ms)) => format!(": up to {} of writes per run", after_ms(ms)),

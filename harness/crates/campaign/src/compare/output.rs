@@ -6,16 +6,24 @@ use plimsoll_spec::options::Format;
 use serde_json::{Value, json};
 
 use super::manifest::CompareDir;
-use super::result::{ComparisonResult, Downtime};
+use super::result::ComparisonResult;
 use super::speed::Measure;
 use super::tradeoff::Tradeoff;
 use crate::driver;
 
 /// The keys of a result that are the first columns of `compare.csv`.
 #[rustfmt::skip]
-const CSV_COLUMNS: [&str; 14] = [
+const CSV_COLUMNS: [&str; 12] = [
     "label", "incident", "result", "runs", "runs_with_loss", "acked", "lost", "missing", "checked",
-    "unverified", "duplicated", "reordered", "producer_downtime_ms", "consumer_downtime_ms",
+    "unverified", "duplicated", "reordered",
+];
+/// The next columns, each with the JSON pointer to its value in a result.
+const FIGURE_COLUMNS: [(&str, &str); 5] = [
+    ("loss_kind", "/loss/kind"),
+    ("write_downtime_kind", "/write_downtime/kind"),
+    ("write_downtime_ms", "/write_downtime/ms"),
+    ("read_downtime_kind", "/read_downtime/kind"),
+    ("read_downtime_ms", "/read_downtime/ms"),
 ];
 /// The columns of each measure of speed are its key with these endings.
 const SPEED_SUFFIXES: [&str; 3] = ["", "_low", "_high"];
@@ -31,6 +39,7 @@ pub(crate) fn publish(
         dir.path(),
         "compare",
         &|medium| result.document(medium),
+        result.brief(),
         &to_json(result),
         format,
     )
@@ -62,18 +71,13 @@ pub(super) fn to_json(result: &ComparisonResult<'_>) -> Value {
 }
 
 fn configuration_json(tradeoff: Tradeoff<'_>) -> Value {
-    let downtime = tradeoff.downtime();
-    let downtime_ms = match downtime {
-        Downtime::Millis(ms) => Some(ms),
-        _ => None,
-    };
+    let lossy = tradeoff.results.iter().filter(|result| result.has_loss());
     let mut json = json!({
         "label": tradeoff.label(),
         "result": tradeoff.outcome(),
-        "lost": tradeoff.lost(),
-        "missing": tradeoff.missing(),
-        "downtime_ms": downtime_ms,
-        "writes_stopped": downtime.is_endless(),
+        "has_loss": tradeoff.lost().or(tradeoff.missing()).map(|_| tradeoff.has_loss()),
+        "incidents_with_loss": Vec::from_iter(lossy.flat_map(|result| &result.incident)),
+        "writes_stopped": tradeoff.has_stopped(),
         "speed_not_measured": tradeoff.speed.not_measured,
         "load_run_dirs": tradeoff.speed.run_dirs,
     });
@@ -86,6 +90,7 @@ fn configuration_json(tradeoff: Tradeoff<'_>) -> Value {
 /// Returns a row for each configuration and incident. The speed of a configuration is in all its rows.
 pub(super) fn csv_table(comparison: &ComparisonResult<'_>) -> Table {
     let mut columns = Vec::from(CSV_COLUMNS.map(str::to_owned));
+    columns.extend(FIGURE_COLUMNS.map(|(name, _)| name.to_owned()));
     for measure in Measure::ALL {
         columns.extend(SPEED_SUFFIXES.map(|suffix| format!("{}{suffix}", measure.key())));
     }
@@ -94,6 +99,9 @@ pub(super) fn csv_table(comparison: &ComparisonResult<'_>) -> Table {
         for result in tradeoff.results {
             let result = json!(result);
             let mut row = Vec::from(CSV_COLUMNS.map(|name| field(&result[name])));
+            row.extend(
+                FIGURE_COLUMNS.map(|(_, path)| result.pointer(path).map(field).unwrap_or_default()),
+            );
             for measure in Measure::ALL {
                 let figure = json!(tradeoff.speed.get(measure));
                 let range = &figure["range"];

@@ -2,18 +2,24 @@
 
 use plimsoll_clusters::capabilities;
 use plimsoll_report::comparison::{Bar, BarKind, ChartColumn, ChartRow, chart};
-use plimsoll_report::document::{Block, Cell, Item, Table};
-use plimsoll_report::numbers::{NOT_MEASURED, count, counted};
-use plimsoll_report::text::{group, join, text_if};
+use plimsoll_report::document::{Block, Brief, Cell, Headline, Item, Table};
+use plimsoll_report::figures::{DowntimeFigure, Until};
+use plimsoll_report::numbers::{NOT_MEASURED, count, counted, measured};
+use plimsoll_report::text::{and_list, group, join, text_if};
 use plimsoll_spec::options::Key;
 
 use super::labels;
-use super::result::{ComparisonResult, ConfigurationResult, Downtime};
+use super::result::{ComparisonResult, ConfigurationResult};
 use super::speed::{Figure, Measure};
 use super::tradeoff::Tradeoff;
+use crate::audit::summary::Summary;
+use crate::audit::thresholds::FailureKind;
 use crate::driver::Medium;
 
-const LOSS_LEGEND: &str = "Loss is the sum over all runs. Downtime is how long the worst partition took no writes, in the worst run.";
+/// The measures of speed that a narrow table has room for.
+const MAIN_MEASURES: [Measure; 2] = [Measure::MedianLatency, Measure::Throughput];
+const DOWNTIME_LEGEND: &str =
+    "Downtime is how long the worst partition took no writes, in the worst run.";
 const ACKS_0_LEGEND: &str = "With acks=0 nothing is acknowledged, so records that are gone are called missing, and downtime cannot be measured.";
 const UNTIL_HEALED_LEGEND: &str =
     "\"until healed\" means that writes did not resume until plimsoll undid the fault.";
@@ -28,8 +34,10 @@ impl ComparisonResult<'_> {
         let is_chart = medium == Medium::Html;
         let figure = if is_chart {
             self.chart(&all)
+        } else if medium == Medium::NarrowTerminal {
+            self.table(&all, &MAIN_MEASURES, with_range).into()
         } else {
-            self.table(&all).into()
+            self.table(&all, &Measure::ALL, with_range).into()
         };
         let ticks = "Each tick is one measurement.";
         let varies_durability = [Key::Acks, Key::MinInsync]
@@ -43,28 +51,83 @@ impl ComparisonResult<'_> {
         ]
     }
 
-    fn table(&self, all: &[Tradeoff<'_>]) -> Table {
-        let names = [self.comparison.row_noun(), "loss", "downtime"].map(str::to_owned);
-        let speed = Measure::ALL.map(Measure::heading);
-        let mut table = Table::new(&[names, speed].concat()).align_right(1..);
+    /// Returns the result on one screen.
+    pub(super) fn brief(&self) -> Brief {
+        let headline = self.headline();
+        let value = |figure: &Figure| figure.value_text();
+        let table = self.table(&self.tradeoffs(), &MAIN_MEASURES, value);
+        // The table shows why the others did worse.
+        let cause = text_if(self.best().is_empty(), &headline.cause);
+        let mut configurations = self.comparison.configurations.iter();
+        let short_timers =
+            if configurations.all(|configuration| configuration.spec.options().default_timers) {
+                Block::Note(String::new())
+            } else {
+                self.changed_timers().note()
+            };
+        Brief {
+            overview: vec![table.into(), Block::List(self.problems()), short_timers],
+            headline: Headline { cause, ..headline },
+            next_steps: Vec::new(),
+        }
+    }
+
+    /// Returns the incident whose downtimes are shown, if the comparison has several.
+    fn reference_incident(&self) -> Option<&str> {
+        match &self.comparison.incidents[..] {
+            [_] => None,
+            incidents => incidents.get(self.reference_column())?.as_deref(),
+        }
+    }
+
+    fn table(
+        &self,
+        all: &[Tradeoff<'_>],
+        speed: &[Measure],
+        describe: fn(&Figure) -> String,
+    ) -> Table {
+        let place = self.reference_incident().map(|name| format!(" in {name}"));
+        let mut names = vec![
+            self.comparison.row_noun().to_owned(),
+            "loss".to_owned(),
+            format!("downtime{}", place.unwrap_or_default()),
+        ];
+        names.extend(speed.iter().copied().map(Measure::heading));
+        let mut table = Table::new(&names).align_right(1..);
         for tradeoff in all {
-            let downtime = tradeoff.downtime();
+            let reference = &tradeoff.results[self.reference_column()];
             let mut row = row![
                 tradeoff.label(),
                 Cell::from(loss_text(*tradeoff)).alert_if(tradeoff.has_loss()),
-                Cell::from(downtime.to_string()).alert_if(downtime.is_endless()),
+                Cell::from(downtime_text(reference)).alert_if(reference.has_stopped()),
             ];
-            row.extend(Measure::ALL.map(|measure| speed_cell(tradeoff.speed.get(measure))));
+            let figures = speed.iter().map(|measure| tradeoff.speed.get(*measure));
+            row.extend(
+                figures.map(|figure| figure.map_or(NOT_MEASURED.to_owned(), describe).into()),
+            );
             table.push(row);
         }
         table
     }
 
     fn chart(&self, all: &[Tradeoff<'_>]) -> Block {
-        let column = |title: String, hint| ChartColumn { title, hint };
+        let column = |title: String, hint: &str| ChartColumn {
+            title,
+            hint: hint.to_owned(),
+        };
+        let counts_records = self.comparison.incidents.len() == 1
+            && self
+                .results()
+                .all(|result| result.summary.loss_figure().is_none());
+        let loss_unit = if counts_records {
+            "records, in all runs"
+        } else {
+            "incidents that lose records"
+        };
+        let place = self.reference_incident().unwrap_or("the worst run");
         let mut columns = vec![
-            column("loss".to_owned(), "records, in all runs"),
-            column("downtime".to_owned(), "in the worst run"),
+            column("loss".to_owned(), loss_unit),
+            column("downtime".to_owned(), &format!("in {place}")),
         ];
         columns.extend(Measure::ALL.map(|measure| match measure {
             Measure::Throughput => column(measure.heading(), "higher is better"),
@@ -75,7 +138,10 @@ impl ComparisonResult<'_> {
             let outcome = tradeoff.outcome();
             let is_recommended = best.contains(&tradeoff.label());
             let caption = [outcome.to_string(), text_if(is_recommended, "did best")];
-            let mut bars = vec![loss_bar(*tradeoff), downtime_bar(*tradeoff)];
+            let mut bars = vec![
+                loss_bar(*tradeoff, counts_records),
+                downtime_bar(&tradeoff.results[self.reference_column()]),
+            ];
             bars.extend(Measure::ALL.map(|measure| speed_bar(tradeoff.speed.get(measure))));
             ChartRow {
                 name: tradeoff.label().to_owned(),
@@ -131,9 +197,13 @@ impl ComparisonResult<'_> {
 fn loss_legend(all: &[Tradeoff<'_>]) -> String {
     let any = |holds: fn(Tradeoff<'_>) -> bool| all.iter().copied().any(holds);
     let sentences = [
-        LOSS_LEGEND.to_owned(),
+        DOWNTIME_LEGEND.to_owned(),
         text_if(
-            any(|row| row.downtime() == Downtime::UntilHealed),
+            any(|row| {
+                row.results
+                    .iter()
+                    .any(|result| result.summary.has(FailureKind::WritesStopped))
+            }),
             UNTIL_HEALED_LEGEND,
         ),
         text_if(any(|row| row.missing().is_some()), ACKS_0_LEGEND),
@@ -142,56 +212,83 @@ fn loss_legend(all: &[Tradeoff<'_>]) -> String {
     join(sentences, " ")
 }
 
+/// Says where a configuration lost records. The losses of different incidents are never added up.
 fn loss_text(tradeoff: Tradeoff<'_>) -> String {
-    match (tradeoff.missing(), tradeoff.lost()) {
-        (Some(missing @ 1..), _) => format!("{} missing", count(missing)),
-        (_, Some(lost @ 1..)) => format!("{} lost", count(lost)),
-        (None, None) => NOT_MEASURED.to_owned(),
-        _ if tradeoff.had_full_test() => "none".to_owned(),
+    let mut applicable = Vec::from_iter(tradeoff.results);
+    applicable.retain(|result| result.applies());
+    let lossy = applicable.iter().filter(|result| result.has_loss());
+    let incidents = Vec::from_iter(lossy.flat_map(|result| &result.incident));
+    match tradeoff.results {
+        _ if tradeoff.lost().or(tradeoff.missing()).is_none() => NOT_MEASURED.to_owned(),
+        _ if !tradeoff.has_loss() && tradeoff.had_full_test() => "none".to_owned(),
         // What was not tested may lose records.
-        _ => NONE_SEEN.to_owned(),
+        _ if !tradeoff.has_loss() => NONE_SEEN.to_owned(),
+        [only] => single_loss(&only.summary),
+        _ if incidents.len() == applicable.len() && incidents.len() > 1 => {
+            "in every incident".to_owned()
+        }
+        _ => format!("in {}", and_list(&incidents)),
     }
 }
 
-fn speed_cell(figure: Option<&Figure>) -> Cell {
-    let Some(figure) = figure else {
-        return NOT_MEASURED.into();
-    };
-    let range = figure.range_text();
-    let range = text_if(!range.is_empty(), format!("({range})"));
-    join([figure.value_text(), range], " ").into()
+fn single_loss(summary: &Summary) -> String {
+    match summary.missing {
+        Some(missing @ 1..) => format!("{} missing", count(missing)),
+        _ => summary
+            .loss_figure()
+            .unwrap_or_else(|| format!("{} lost", measured(summary.lost))),
+    }
 }
 
-fn loss_bar(tradeoff: Tradeoff<'_>) -> Bar {
+fn downtime_text(result: &ConfigurationResult) -> String {
+    result
+        .downtime()
+        .map_or(NOT_MEASURED.to_owned(), |downtime| downtime.to_string())
+}
+
+fn with_range(figure: &Figure) -> String {
+    let range = figure.range_text();
+    let range = text_if(!range.is_empty(), format!("({range})"));
+    join([figure.value_text(), range], " ")
+}
+
+/// The length of the bar is the number of records if it `counts_records`, and otherwise that of incidents.
+fn loss_bar(tradeoff: Tradeoff<'_>, counts_records: bool) -> Bar {
     let records = tradeoff.missing().or(tradeoff.lost());
     let checked: u64 = tradeoff.results.iter().map(|result| result.checked).sum();
+    let incidents = tradeoff
+        .results
+        .iter()
+        .filter(|result| result.has_loss())
+        .count() as u64;
+    let length = if counts_records {
+        records
+    } else {
+        records.and(Some(incidents))
+    };
     Bar {
         text: loss_text(tradeoff),
-        note: text_if(records.is_some(), format!("of {}", count(checked))),
+        note: text_if(
+            counts_records && records.is_some(),
+            format!("of {}", count(checked)),
+        ),
         kind: BarKind::Loss,
-        length: records.map(|records| records as f64),
+        length: length.map(|length| length as f64),
         samples: Vec::new(),
     }
 }
 
-fn downtime_bar(tradeoff: Tradeoff<'_>) -> Bar {
-    let downtime = tradeoff.downtime();
-    let length = match downtime {
-        Downtime::NotMeasured | Downtime::UntilFailover => None,
-        Downtime::Millis(ms) => Some(ms as f64),
-        Downtime::UntilReplaced | Downtime::UntilHealed => Some(f64::INFINITY),
+fn downtime_bar(result: &ConfigurationResult) -> Bar {
+    let length = match result.downtime() {
+        None | Some(DowntimeFigure::Open(Until::Failover)) => None,
+        Some(downtime) => Some(downtime.ms().map_or(f64::INFINITY, |ms| ms as f64)),
     };
-    let longest = tradeoff.longest_down();
-    let incident = longest.and_then(|result| result.incident.clone());
-    // The scenario decides how long an endless outage is observed.
-    let results = tradeoff.results.iter();
-    let ended = results.filter(|result| !result.downtime().is_endless());
     Bar {
-        text: downtime.to_string(),
-        note: text_if(length > Some(0.0), incident.unwrap_or_default()),
+        text: downtime_text(result),
+        note: String::new(),
         kind: BarKind::Downtime,
         length,
-        samples: ended.flat_map(ConfigurationResult::downtimes_ms).collect(),
+        samples: result.downtimes_ms().collect(),
     }
 }
 

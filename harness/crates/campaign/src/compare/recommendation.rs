@@ -1,16 +1,19 @@
 //! Chooses the best configuration, says why the others are less safe, and states what the choice costs.
 
+use std::cmp::Reverse;
+
 use plimsoll_checkers::CauseKind;
-use plimsoll_report::numbers::{after_ms, outage_ms};
+use plimsoll_report::figures::{DowntimeFigure, LossFigure};
+use plimsoll_report::numbers::outage_ms;
 use plimsoll_report::text::{and_list, group, join, text_if};
 use plimsoll_report::{Effect, Outcome};
 use plimsoll_run::Situation;
 
 use super::labels;
-use super::result::{ComparisonResult, ConfigurationResult, Downtime};
+use super::result::{ComparisonResult, ConfigurationResult};
 use super::speed::{Figure, Measure, ranges_differ};
 use super::tradeoff::Tradeoff;
-use crate::audit::cost::range;
+use crate::audit::cost::{WAITS_FOR_LAG, range};
 use crate::driver::record::Measurements;
 
 const MAY_BE_NOISE: &str = " (may be noise)";
@@ -59,7 +62,7 @@ pub(crate) fn causes(all: &[Tradeoff<'_>]) -> String {
 /// Returns the cause as a clause.
 fn cause(tradeoff: Tradeoff<'_>) -> Option<&'static str> {
     let any = |holds: fn(&Measurements) -> bool| tradeoff.runs().any(holds);
-    let has_stopped = tradeoff.downtime().is_endless();
+    let has_stopped = tradeoff.has_stopped();
     match tradeoff.effect()? {
         Effect::Loss if tradeoff.missing() > Some(0) => {
             Some("records that are sent to a failing leader vanish unnoticed")
@@ -124,12 +127,23 @@ pub(crate) fn cost(winners: &[Tradeoff<'_>], all: &[Tradeoff<'_>]) -> String {
     };
     let speed = Measure::ALL.map(|measure| (measure.name(), speed_change(measure, best, other)));
     let (mut parts, mut no_worse, mut unmeasured) = (Vec::new(), Vec::new(), Vec::new());
-    for (name, change) in speed.into_iter().chain(downtime_changes(best, other)) {
+    for (name, change) in speed
+        .into_iter()
+        .chain(downtime_change(best, other).map(|change| ("downtime", change)))
+    {
         match change {
             Change::Worse(text) => parts.push(format!("{name} {text}")),
             Change::NoWorse => no_worse.push(name),
             Change::NotMeasured => unmeasured.push(name),
         }
+    }
+    let waits = |row: Tradeoff<'_>| {
+        row.results
+            .iter()
+            .any(|result| result.summary.figures.waits_for_lag)
+    };
+    if waits(best) && !waits(other) {
+        parts.push(WAITS_FOR_LAG.to_owned());
     }
     let same = format!("no worse in {}", and_list(&no_worse));
     parts.push(text_if(!no_worse.is_empty(), same));
@@ -148,7 +162,12 @@ fn fastest_alternative<'a>(best: Tradeoff<'_>, all: &[Tradeoff<'a>]) -> Option<T
         median.map_or(f64::INFINITY, |median| median.value)
     };
     // Without any speed, at least the downtime should be comparable.
-    let lacks_downtime = |tradeoff: &Tradeoff<'_>| tradeoff.downtime() == Downtime::NotMeasured;
+    let lacks_downtime = |tradeoff: &Tradeoff<'_>| {
+        tradeoff
+            .results
+            .iter()
+            .all(|result| result.downtime().is_none())
+    };
     let less_safe = all.iter().filter(|other| best.is_safer_than(**other));
     let fastest = less_safe.min_by(|a, b| {
         let by_latency = latency(a).total_cmp(&latency(b));
@@ -164,104 +183,77 @@ fn speed_change(measure: Measure, best: Tradeoff<'_>, other: Tradeoff<'_>) -> Ch
     if !own.looks_worse_than(theirs) {
         return Change::NoWorse;
     }
-    let caveat = text_if(!own.differs_from(theirs), MAY_BE_NOISE);
+    let caveat = text_if(
+        !own.differs_from(theirs) && overlap(own.range, theirs.range),
+        MAY_BE_NOISE,
+    );
     let [own, theirs] = [own, theirs].map(Figure::with_wide_range);
     Change::Worse(format!("{own} instead of {theirs}{caveat}"))
 }
 
-/// Returns the names of the times without writes that the two can be compared by, and how they differ.
-fn downtime_changes(best: Tradeoff<'_>, other: Tradeoff<'_>) -> Vec<(&'static str, Change)> {
-    let (own, theirs) = (best.downtime(), other.downtime());
-    let downtime = |change| vec![("downtime", change)];
-    if [own, theirs].contains(&Downtime::NotMeasured) {
-        return downtime(Change::NotMeasured);
-    }
-    if (own.is_endless() && !theirs.is_endless()) || stops_where_other_resumes(best, other) {
-        return downtime(Change::Worse("for as long as a fault lasts".to_owned()));
-    }
-    let rise = largest_rise(best, other);
-    let has_risen = matches!(rise, Change::Worse(_));
-    if theirs.is_endless() {
-        return downtime(if has_risen { rise } else { Change::NoWorse });
-    }
-    if [own, theirs].contains(&Downtime::UntilFailover) {
-        return Vec::new();
-    }
-    let is_longest_on_purpose =
-        |row: Tradeoff<'_>| row.longest_down().is_some_and(was_stalled_on_purpose);
-    if !is_longest_on_purpose(best) && !is_longest_on_purpose(other) {
-        return downtime(rise);
-    }
-    let recovery = time_change(&recoveries_ms(best), &recoveries_ms(other), after_ms, "");
-    let mut changes = vec![("recovery time after a site is destroyed", recovery)];
-    if has_risen {
-        changes.extend(downtime(rise));
-    }
-    changes
-}
-
-/// Returns whether there is an incident in which the writes of `other` resume, and those of `best` do not.
-fn stops_where_other_resumes(best: Tradeoff<'_>, other: Tradeoff<'_>) -> bool {
-    best.results.iter().zip(other.results).any(|(own, theirs)| {
-        own.downtime().is_endless() && matches!(theirs.downtime(), Downtime::Millis(_))
-    })
-}
-
-/// Compares the downtimes in the incident in which that of `best` exceeds the other by the most. The
-/// longest downtimes of the two can be in different incidents, and would then hide a rise.
-fn largest_rise(best: Tradeoff<'_>, other: Tradeoff<'_>) -> Change {
-    let mut largest: Option<(u64, &ConfigurationResult, &ConfigurationResult)> = None;
-    for (own, theirs) in best.results.iter().zip(other.results) {
-        if let (Downtime::Millis(own_ms), Downtime::Millis(their_ms)) =
-            (own.downtime(), theirs.downtime())
-            && !was_stalled_on_purpose(own)
-        {
-            let rise_ms = own_ms.saturating_sub(their_ms);
-            if largest.is_none_or(|(largest_ms, _, _)| rise_ms > largest_ms) {
-                largest = Some((rise_ms, own, theirs));
-            }
-        }
-    }
-    let Some((_, own, theirs)) = largest else {
-        return Change::NotMeasured;
-    };
-    let place = match &own.incident {
+/// Compares the downtimes in the incident in which that of `best` exceeds the other by the most. Returns
+/// `None` if the only downtime is that of a mirror's failover, which an operator decides.
+fn downtime_change(best: Tradeoff<'_>, other: Tradeoff<'_>) -> Option<Change> {
+    let place = |result: &ConfigurationResult| match &result.incident {
         Some(incident) if best.results.len() > 1 => format!(" in {incident}"),
         _ => String::new(),
     };
+    let mut pairs = Vec::from_iter(best.results.iter().zip(other.results));
+    pairs.retain(|(own, theirs)| own.downtime().is_some() && theirs.downtime().is_some());
+    let is_open =
+        |result: &ConfigurationResult| result.downtime().is_some_and(DowntimeFigure::is_open);
+    if let Some((own, _)) = pairs
+        .iter()
+        .find(|(own, theirs)| is_open(own) && !is_open(theirs))
+    {
+        return Some(Change::Worse(format!(
+            "for as long as a fault lasts{}",
+            place(own)
+        )));
+    }
+    let rises = pairs.iter().filter_map(|&(own, theirs)| {
+        let rise_ms = own
+            .downtime()?
+            .ms()?
+            .saturating_sub(theirs.downtime()?.ms()?);
+        Some((rise_ms, own, theirs))
+    });
+    match rises.min_by_key(|(rise_ms, _, _)| Reverse(*rise_ms)) {
+        Some((_, own, theirs)) => Some(time_change(own, theirs, &place(own))),
+        None if pairs.is_empty() => Some(Change::NotMeasured),
+        None if pairs.iter().any(|(_, theirs)| theirs.has_stopped()) => Some(Change::NoWorse),
+        None => None,
+    }
+}
+
+/// Compares the worst downtimes of two results of one incident, which `place` names.
+fn time_change(own: &ConfigurationResult, theirs: &ConfigurationResult, place: &str) -> Change {
     let [own_ms, their_ms] = [own, theirs].map(|result| Vec::from_iter(result.downtimes_ms()));
-    time_change(&own_ms, &their_ms, outage_ms, &place)
-}
-
-/// Returns whether its downtime includes the time for which the scenario degrades the link to a site
-/// before it destroys that site.
-fn was_stalled_on_purpose(result: &ConfigurationResult) -> bool {
-    !result.summary.sites.destroyed_sites.is_empty()
-}
-
-/// Returns the time until writes resumed in each run that destroyed a site.
-fn recoveries_ms(tradeoff: Tradeoff<'_>) -> Vec<f64> {
-    let runs = tradeoff.runs();
-    let times = runs.filter_map(|run| run.detail.sites.resumed_after_destruction_ms());
-    times.map(|ms| ms as f64).collect()
-}
-
-/// Compares the worst of two sets of times, which were measured at `place`. The noise of each set is its
-/// range.
-fn time_change(own_ms: &[f64], their_ms: &[f64], format: fn(u64) -> String, place: &str) -> Change {
     let range_of = |samples: &[f64]| range(samples.iter().copied().map(Some));
-    let Some((own, theirs)) = range_of(own_ms).zip(range_of(their_ms)) else {
+    let Some((own_range, their_range)) = range_of(&own_ms).zip(range_of(&their_ms)) else {
         return Change::NotMeasured;
     };
-    let [own_worst, their_worst] = [own, theirs].map(|[_, high]| high as u64);
-    let [own_text, their_text] = [own_worst, their_worst].map(format);
+    let [own_worst, their_worst] = [own_range, their_range].map(|[_, high]| high as u64);
+    let [own_text, their_text] = [own_worst, their_worst].map(outage_ms);
     if own_worst < their_worst || own_text == their_text {
         return Change::NoWorse;
     }
+    // A leader whose writes are lost only seems to be available.
+    if matches!(theirs.summary.figures.loss, Some(LossFigure::Open { .. })) {
+        return Change::Worse(format!(
+            "{own_text}{place}, where {} loses writes instead",
+            theirs.label
+        ));
+    }
     let caveat = match own_ms.len().min(their_ms.len()) {
-        runs if ranges_differ(own, theirs, runs) => "",
+        runs if ranges_differ(own_range, their_range, runs) => "",
         1 => " (one run each)",
-        _ => MAY_BE_NOISE,
+        _ if overlap(own_range, their_range) => MAY_BE_NOISE,
+        _ => "",
     };
     Change::Worse(format!("{own_text} instead of {their_text}{place}{caveat}"))
+}
+
+fn overlap([low, high]: [f64; 2], [other_low, other_high]: [f64; 2]) -> bool {
+    low <= other_high && other_low <= high
 }

@@ -8,7 +8,8 @@ use std::fmt;
 
 use plimsoll_checkers::{Conclusion, Coverage, Validity};
 use plimsoll_engine::exit::Exit;
-use plimsoll_report::numbers::{NOT_MEASURED, count, counted, outage_ms, sum_measured};
+use plimsoll_report::figures::{DowntimeFigure, Until};
+use plimsoll_report::numbers::{count, counted, sum_measured};
 use plimsoll_report::text::{join, text_if};
 use plimsoll_report::{ChangedTimers, Outcome, document};
 use plimsoll_run::{Situation, setting_label};
@@ -51,19 +52,6 @@ pub(crate) struct ConfigurationResult {
     pub records: Vec<CompareRecord>,
 }
 
-/// For how long writes were down. The variants are ordered from the least to the most severe.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Downtime {
-    NotMeasured,
-    Millis(u64),
-    /// A mirror's primary was destroyed. The harness moves the clients at once, and an operator does not.
-    UntilFailover,
-    /// Writes did not resume without a site that was destroyed.
-    UntilReplaced,
-    /// Writes did not resume while the fault lasted.
-    UntilHealed,
-}
-
 /// The results of all configurations.
 pub(crate) struct ComparisonResult<'a> {
     pub comparison: &'a Comparison,
@@ -97,14 +85,14 @@ impl ConfigurationResult {
         let losses = Vec::from_iter(runs.iter().filter_map(|run| losses(run)));
         let downtimes = runs
             .iter()
-            .filter_map(|run| Some((run.totals.unavailable_ms?, 1)));
+            .filter_map(|run| Some((run.figures.write_downtime?.ms()?, 1)));
         let errors = records
             .iter()
             .filter(|record| matches!(record.outcome, RunEnd::Error(_)));
+        let summary = Summary::new(records, 1, &Thresholds::default());
         Self {
             label: label.to_owned(),
             incident: incident.map(str::to_owned),
-            summary: Summary::new(records, 1, &Thresholds::default()),
             invalid: with(Validity::Invalid),
             unknown: with(Validity::Unknown),
             unknown_reason: runs.iter().find_map(|run| run.reason.clone()),
@@ -112,7 +100,8 @@ impl ConfigurationResult {
             runs_with_loss: losses.iter().filter(|(lost, _)| *lost > 0).count(),
             checked: sum_measured(losses.iter().map(|(_, all)| Some(*all))).unwrap_or(0),
             unverified: sum_measured(runs.iter().map(|run| run.totals.unverified)),
-            lost_share: ratio(&losses, 1.0),
+            // The share of a loss that the scenario has sized says only how long the scenario was.
+            lost_share: ratio(&losses, 1.0).filter(|_| summary.loss_figure().is_none()),
             mean_downtime_ms: ratio(&Vec::from_iter(downtimes), f64::INFINITY),
             situations: runs.iter().flat_map(|run| run.situations.clone()).collect(),
             metrics: mean_metrics(&runs),
@@ -121,6 +110,7 @@ impl ConfigurationResult {
                 .filter_map(|record| record.run_dir.clone())
                 .collect(),
             records: records.iter().copied().cloned().collect(),
+            summary,
         }
     }
 
@@ -208,6 +198,8 @@ impl ConfigurationResult {
         let checked = count(self.checked);
         if let Some(missing) = self.summary.missing {
             format!("{} of {checked} missing", count(missing))
+        } else if let Some(figure) = self.summary.loss_figure() {
+            format!("lost {figure}")
         } else if let Some(lost) = self.summary.lost {
             format!("{} of {checked} lost", count(lost))
         } else {
@@ -215,32 +207,39 @@ impl ConfigurationResult {
         }
     }
 
-    pub(crate) fn downtime(&self) -> Downtime {
-        let summary = &self.summary;
-        if summary.has(FailureKind::WritesStopped) {
-            Downtime::UntilHealed
-        } else if summary.sites.down_until_replaced_ms().is_some() {
-            Downtime::UntilReplaced
-        } else if summary.failover().is_some() {
-            Downtime::UntilFailover
-        } else {
-            let ms = summary.producer_downtime_ms;
-            ms.map_or(Downtime::NotMeasured, Downtime::Millis)
+    /// Returns whether records were lost, or with acks=0 missing.
+    pub(crate) fn has_loss(&self) -> bool {
+        self.summary.lost.max(self.summary.missing) > Some(0)
+    }
+
+    /// Returns for how long writes were down in the worst run, if that was measured.
+    pub(crate) fn downtime(&self) -> Option<DowntimeFigure> {
+        match self.summary.failover() {
+            Some(_) if !self.has_stopped() => Some(DowntimeFigure::Open(Until::Failover)),
+            _ => self.summary.figures.write_downtime,
         }
+    }
+
+    /// Returns whether writes were awaited in vain during a fault, or did not resume without a destroyed site.
+    pub(crate) fn has_stopped(&self) -> bool {
+        let summary = &self.summary;
+        summary.has(FailureKind::WritesStopped) || summary.sites.down_until_replaced_ms().is_some()
     }
 
     /// Returns nothing if the downtime was not measured.
     pub(crate) fn downtime_text(&self) -> String {
         match self.downtime() {
-            Downtime::NotMeasured => String::new(),
-            Downtime::Millis(0) => "no downtime".to_owned(),
-            downtime => format!("downtime {downtime}"),
+            None => String::new(),
+            Some(downtime) if downtime.ms() == Some(0) => "no downtime".to_owned(),
+            Some(downtime) => format!("downtime {downtime}"),
         }
     }
 
-    /// Returns the downtime of each run that measured it, in milliseconds.
+    /// Returns the downtime of each run in which it was not open, in milliseconds.
     pub(crate) fn downtimes_ms(&self) -> impl Iterator<Item = f64> {
-        let downtimes = self.runs().filter_map(|run| run.totals.unavailable_ms);
+        let downtimes = self
+            .runs()
+            .filter_map(|run| run.figures.write_downtime?.ms());
         downtimes.map(|ms| ms as f64)
     }
 
@@ -260,25 +259,6 @@ impl fmt::Display for ConfigurationResult {
         let main = [self.loss_text(), self.downtime_text()];
         let figures = join(main.into_iter().chain(self.remarks()), ", ");
         f.write_str(&join([self.summary.result_words(), figures], "; "))
-    }
-}
-
-impl Downtime {
-    /// Returns whether writes were down for as long as a fault lasted.
-    pub(crate) fn is_endless(self) -> bool {
-        matches!(self, Self::UntilReplaced | Self::UntilHealed)
-    }
-}
-
-impl fmt::Display for Downtime {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NotMeasured => f.write_str(NOT_MEASURED),
-            Self::Millis(ms) => f.write_str(&outage_ms(*ms)),
-            Self::UntilFailover => f.write_str("until failover"),
-            Self::UntilReplaced => f.write_str("until replaced"),
-            Self::UntilHealed => f.write_str("until healed"),
-        }
     }
 }
 
@@ -373,6 +353,14 @@ impl<'a> ComparisonResult<'a> {
 
     pub(crate) fn results(&self) -> impl Iterator<Item = &ConfigurationResult> {
         self.rows.iter().flatten()
+    }
+
+    /// Returns the column of the incident whose downtimes stand side by side: the first that applies to all.
+    pub(crate) fn reference_column(&self) -> usize {
+        let applies_to_all = |column: &usize| self.rows.iter().all(|row| row[*column].applies());
+        (0..self.comparison.incidents.len())
+            .find(applies_to_all)
+            .unwrap_or(0)
     }
 
     /// Returns the highest number of runs that a result has.

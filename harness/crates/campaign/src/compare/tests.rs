@@ -387,8 +387,8 @@ fn the_headline_names_the_best_configuration_its_cost_and_the_system() {
 #[test]
 fn every_format_has_the_same_result_and_figures() {
     let parts = [
-        "21 lost",
-        "27 missing",
+        "in every incident",
+        "9 of 100 missing",
         "until healed",
         "27,300",
         "A leader crashes.",
@@ -407,8 +407,9 @@ fn every_format_has_the_same_result_and_figures() {
     assert_eq!(json["result"], "loss-permitted");
     assert_eq!(json["best"][0], "acks=all min-insync=2");
     let [unacknowledged, lossy, _, best, _] = [0, 1, 2, 3, 4].map(|n| &json["configurations"][n]);
-    assert!(unacknowledged["lost"].is_null() && unacknowledged["records_per_s"].is_null());
-    assert_eq!(lossy["lost"], 21);
+    assert!(unacknowledged["has_loss"] == true && unacknowledged["records_per_s"].is_null());
+    assert_eq!(lossy["incidents_with_loss"][1], "isolated-leader");
+    assert_eq!(best["has_loss"], false);
     assert_eq!(best["median_latency_ms"]["range"][0], 1.12);
 
     let csv = inspect("", plain_outcome, |result| render::csv(&csv_table(result)));
@@ -538,7 +539,8 @@ fn latency_cost(medians_ms: [f64; 3]) -> String {
 fn the_cost_shows_every_rise_in_latency_and_says_if_it_may_be_noise() {
     for (medians_ms, part) in [
         ([81.0, 82.0, 83.0], "median latency 82 ms instead of 22 ms;"),
-        ([24.0, 25.0, 26.0], "25 ms instead of 22 ms (may be noise);"),
+        ([24.0, 25.0, 26.0], "25 ms instead of 22 ms;"),
+        ([22.5, 25.0, 26.0], "25 ms instead of 22 ms (may be noise);"),
         (
             [10.0, 200.0, 210.0],
             "200 ms (10–210) instead of 22 ms (may be noise);",
@@ -952,7 +954,7 @@ fn layouts_have_their_latency_loss_downtime_and_recovery_times() {
             "41 ms",
             "1.5 ms",
             "min.insync.replicas 2",
-            "95 of 100 lost: 3.1 s of writes; downtime 9.0 s; recovery time; without west: 12.1 s",
+            "95 of 100 lost: 3.1 s of writes; downtime 12.1 s; recovery time; without west: 12.1 s",
             "in west: no recovery; in east: 12.1 s",
             "Recovery time runs from the start of a fault",
             "not applicable",
@@ -1028,15 +1030,13 @@ fn the_cost_leaves_out_the_downtime_that_the_scenario_sets() {
         STRETCH,
         &destruction(9, 4000, 1700),
     ));
-    let recovery = "recovery time after a site is destroyed 5.0 s instead of 1.7 s";
+    let recovery = "downtime 5.0 s instead of 1.7 s in site-destroyed";
     assert_contains(&stretched, &[recovery]);
 
     let text = compare_with_three_sites(MIRRORED, &failover(6));
     let cell = "downtime until failover; recovery time; in the backup: 7.0 ms";
     assert_contains(&text, &[cell]);
-    for cost in [stretched, cost(&text)] {
-        assert!(!cost.contains("downtime"), "{cost}");
-    }
+    assert!(!cost(&text).contains("site-destroyed"), "{text}");
 }
 
 #[test]

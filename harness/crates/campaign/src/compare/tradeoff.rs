@@ -4,7 +4,7 @@ use plimsoll_report::numbers::sum_measured;
 use plimsoll_report::{Effect, Outcome};
 
 use super::comparison::Configuration;
-use super::result::{ComparisonResult, ConfigurationResult, Downtime};
+use super::result::{ComparisonResult, ConfigurationResult};
 use super::speed::Speed;
 use crate::driver::record::Measurements;
 
@@ -96,19 +96,14 @@ impl<'a> Tradeoff<'a> {
         sum_measured(self.results.iter().map(|result| result.summary.missing))
     }
 
-    /// Returns the result that has the longest downtime.
-    pub(crate) fn longest_down(self) -> Option<&'a ConfigurationResult> {
-        self.results.iter().max_by_key(|result| result.downtime())
-    }
-
-    pub(crate) fn downtime(self) -> Downtime {
-        let longest = self.longest_down();
-        longest.map_or(Downtime::NotMeasured, ConfigurationResult::downtime)
+    /// Returns whether its writes stopped in some incident until the fault ended.
+    pub(crate) fn has_stopped(self) -> bool {
+        self.results.iter().any(ConfigurationResult::has_stopped)
     }
 
     /// Returns whether records were lost, or with acks=0 missing.
     pub(crate) fn has_loss(self) -> bool {
-        self.lost().max(self.missing()) > Some(0)
+        self.results.iter().any(ConfigurationResult::has_loss)
     }
 
     /// Returns whether it is a mirror that lost nothing with its primary only by luck.
@@ -130,7 +125,7 @@ impl<'a> Tradeoff<'a> {
         if self.has_loss() {
             return Some(Effect::Loss);
         }
-        if self.downtime().is_endless() {
+        if self.has_stopped() {
             return Some(Effect::Outage);
         }
         let effects = self.runs().filter_map(|run| match run.result.effect() {
@@ -154,6 +149,6 @@ impl<'a> Tradeoff<'a> {
 
     /// Returns whether it had a finding, but neither lost records nor stopped taking writes.
     pub(crate) fn has_other_finding(self) -> bool {
-        self.effect().is_some() && !self.has_loss() && !self.downtime().is_endless()
+        self.effect().is_some() && !self.has_loss() && !self.has_stopped()
     }
 }

@@ -7,16 +7,13 @@ use anyhow::Context;
 use plimsoll_checkers::Validity;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::replace;
-use plimsoll_report::document::{Block, Document, Headline};
-use plimsoll_report::escape::{printable, printable_json};
+use plimsoll_report::document::{Block, Brief, Document, Headline};
+use plimsoll_report::escape::printable_json;
 use plimsoll_report::sites::SiteMap;
 use plimsoll_report::text::join;
 use plimsoll_report::{Screen, links, render, say};
 use plimsoll_spec::options::Format;
 use serde_json::Value;
-
-/// A longer report scrolls its headline off a small terminal.
-const SCREEN_LINES: usize = 24;
 
 /// The format that a document is built for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -65,11 +62,13 @@ pub(crate) fn reserve_page(dir: &Path, command: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Writes the result of `command` to `dir` as JSON, Markdown and HTML, and prints it.
+/// Writes the result of `command` to `dir` as JSON, Markdown and HTML. It prints `brief`, after the whole
+/// `document` if `format` asks for that.
 pub(crate) fn publish(
     dir: &Path,
     command: &str,
     document: &dyn Fn(Medium) -> Document,
+    mut brief: Brief,
     json: &Value,
     format: Format,
 ) -> anyhow::Result<()> {
@@ -83,10 +82,13 @@ pub(crate) fn publish(
     ] {
         replace(&dir.join(format!("{command}.{extension}")), text.as_bytes())?;
     }
-    print_result(format, |screen| {
-        let summary = terminal_text(document(Medium::terminal(screen)), screen);
-        let page = printable(&format!("{}/{command}.html", dir.display()));
-        format!("{summary}\nReport:  {page}")
+    let page = format!("{}/{command}.html", dir.display());
+    brief
+        .next_steps
+        .push(Block::Command("Report".to_owned(), page));
+    print_result(format, |screen| match format {
+        Format::Full => full_text(&document(Medium::terminal(screen)), brief, screen),
+        Format::Human | Format::Json => render::one_screen(brief, screen),
     });
     print_json(format, &json)
 }
@@ -101,20 +103,19 @@ pub(crate) fn print_result(format: Format, render: impl FnOnce(Screen) -> String
     }
 }
 
-/// Renders `document`. A reader sees the end of the output first, so a long one repeats its result
-/// and its fix there.
-fn terminal_text(document: Document, screen: Screen) -> String {
-    let text = render::terminal(&document, screen);
-    if text.lines().count() <= SCREEN_LINES {
-        return text;
-    }
-    let closing = Document::new(Headline {
-        outcome: document.headline.outcome,
-        text: document.headline.text,
-        fix: document.headline.fix,
+/// Renders `document`. A reader sees the end of the output first, so the result and the fix are repeated there.
+fn full_text(document: &Document, brief: Brief, screen: Screen) -> String {
+    let mut closing = Document::new(Headline {
+        outcome: brief.headline.outcome,
+        text: brief.headline.text,
+        fix: brief.headline.fix,
         ..Headline::default()
     });
-    format!("{text}\n{}", render::terminal(&closing, screen))
+    closing.summary = brief.next_steps;
+    join(
+        [document, &closing].map(|part| render::terminal(part, screen)),
+        "\n",
+    )
 }
 
 /// Prints `json` to stdout if `format` selects it.
@@ -131,23 +132,5 @@ pub(crate) fn exit_code(valid: Validity, has_harness_failure: bool) -> Exit {
         Exit::HarnessFailure
     } else {
         Exit::from_validity(valid)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use plimsoll_report::Outcome;
-
-    use super::*;
-
-    #[test]
-    fn only_a_long_report_repeats_its_headline_at_the_end() {
-        for (lines, headlines) in [(3, 1), (SCREEN_LINES, 2)] {
-            let mut document = Document::new(Headline::new(Outcome::Passed, "Nothing was lost."));
-            let details = (0..lines).map(|_| Block::Paragraph("A detail.".to_owned()));
-            document.summary.extend(details);
-            let text = terminal_text(document, Screen::PLAIN);
-            assert_eq!(text.matches("PASSED: Nothing was lost.").count(), headlines);
-        }
     }
 }

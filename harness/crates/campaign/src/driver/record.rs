@@ -14,6 +14,7 @@ use plimsoll_checkers::{
     Validity,
 };
 use plimsoll_report::comparison::SmallTimeline;
+use plimsoll_report::figures::{DowntimeFigure, Figures};
 use plimsoll_report::sites::SiteMap;
 use plimsoll_report::{Effect, Outcome, TestedSystem};
 use plimsoll_run::{ClusterFacts, Finished, Situation, SpeedSample};
@@ -94,6 +95,8 @@ pub(crate) struct Measurements {
     pub cause: String,
     /// If a scenario has steps, the latency is that before the first fault.
     pub totals: Totals,
+    /// The loss and the downtime that reports show. The totals include what the harness decided.
+    pub figures: Figures,
     pub reordered: Option<u64>,
     /// How long the incident waited in vain for writes to resume during the fault.
     pub writes_stalled_ms: Option<u64>,
@@ -156,8 +159,6 @@ pub(crate) struct WorkloadFigures {
     pub input_causes: Vec<CauseSummary>,
     /// The `acks` of the application's outputs, if the proxy saw another value than `all`.
     pub output_acks: Option<u64>,
-    /// The downtime of a log since a node was stopped, if the scenario had blocked replication before that.
-    pub downtime_after_lag_ms: Option<u64>,
     /// Present only if the writes to a log do not wait for its followers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub records_at_risk: Option<RecordsAtRisk>,
@@ -212,14 +213,16 @@ impl Measurements {
         detail.spread_key_count = verdict.counts.get(SPREAD_KEY_COUNT).copied();
         if let Some(steps) = steps {
             totals.latency_ms = steps.healthy_latency_ms;
-            if steps.has_lost_topic || fatal_exit.is_some() {
-                (totals.unavailable_ms, totals.reads_unavailable_ms) = (None, None);
-            }
-            // The reports on sites give the recovery time, so a limit applies to that figure.
-            let recovery_ms = detail.sites.resumed_after_destruction_ms();
-            detail.downtime_after_lag_ms = recovery_ms.or(steps.downtime_after_lag_ms);
+        }
+        let mut figures = run.figures;
+        if fatal_exit.is_some() {
+            let downtime = Some(DowntimeFigure::UNTIL_HEALED);
+            (figures.write_downtime, figures.read_downtime) = (downtime, downtime);
         }
         remove_unmeasured(&mut totals, &mut detail);
+        if totals.lost_acked.is_none() {
+            figures.loss = None;
+        }
         Ok(Self {
             result: match fatal_exit {
                 Some(_) => Outcome::Permitted(Effect::Outage),
@@ -233,6 +236,7 @@ impl Measurements {
             finding,
             cause: run.cause,
             totals,
+            figures,
             reordered,
             detail,
             situations: run.situations,

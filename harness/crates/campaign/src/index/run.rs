@@ -6,8 +6,9 @@ use std::path::Path;
 
 use plimsoll_checkers::history::Header;
 use plimsoll_report::Outcome;
+use plimsoll_report::figures::Figures;
 use plimsoll_report::index::Entry;
-use plimsoll_report::numbers::{labeled, outage_ms};
+use plimsoll_report::numbers::labeled;
 use plimsoll_report::text::join;
 use plimsoll_spec::options::{Key, Overrides, Setting};
 use serde::Deserialize;
@@ -39,7 +40,8 @@ struct StoredResult {
     /// The records that were sent with acks=0, and those of them that are not in the log.
     unacknowledged: Option<u64>,
     missing_unacknowledged: Option<u64>,
-    unavailable_ms: Option<u64>,
+    #[serde(default)]
+    figures: Figures,
 }
 
 pub(crate) fn entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
@@ -85,9 +87,8 @@ impl StoredResult {
                 labeled(self.lost_acked, "lost"),
             ]
         };
-        let downtime = self
-            .unavailable_ms
-            .map(|ms| format!("write downtime: {}", outage_ms(ms)));
+        let downtime = self.figures.write_downtime;
+        let downtime = downtime.map(|figure| format!("write downtime: {figure}"));
         let figures = join(counts.into_iter().chain(downtime), ", ");
         join([self.violations.join(", "), figures], "; ")
     }

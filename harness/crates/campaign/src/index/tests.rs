@@ -36,7 +36,10 @@ fn each_kind_of_verdict_has_its_own_outcome() -> anyhow::Result<()> {
         (None, Outcome::Incomplete, "Still running"),
         (valid(), Outcome::Passed, "5 acknowledged, 0 lost"),
         (
-            Some(json!({ "result": "loss-permitted", "lost_acked": 2, "unavailable_ms": 1500 })),
+            Some(json!({
+                "result": "loss-permitted", "lost_acked": 2,
+                "figures": {"write_downtime": {"kind": "measured", "ms": 1500}}
+            })),
             Outcome::Permitted(Effect::Loss),
             "2 lost, write downtime: 1.5 s",
         ),

@@ -14,6 +14,7 @@ use plimsoll_systems::client_library::Library;
 use serde::{Deserialize, Serialize};
 
 use super::evidence::Identity as FindingIdentity;
+use super::generate::varies_guarantees;
 use super::record::Record;
 
 use super::suite::Suite;
@@ -201,6 +202,12 @@ pub(crate) struct SoakManifest {
 }
 
 impl SoakManifest {
+    /// Returns whether the soak chooses the settings that decide what may be lost. Its losses then say nothing
+    /// about the user's.
+    pub(crate) fn weakens_settings(&self) -> bool {
+        self.source == Source::Generated && varies_guarantees(&self.options)
+    }
+
     pub(crate) fn new(options: &SoakOptions, seed: u64) -> Self {
         let without_runs = Suite {
             title: options.title.clone().unwrap_or_default(),

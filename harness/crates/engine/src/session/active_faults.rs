@@ -35,6 +35,8 @@ pub(super) struct ActiveFault {
     pub targets: Vec<String>,
     /// When it took full effect, if that was before it was verified.
     pub effective_ns: Option<u64>,
+    /// When its heal was requested.
+    pub heal_began_ns: Option<u64>,
     /// The instances that were processing records when it was requested.
     pub working: Vec<String>,
 }
@@ -117,6 +119,7 @@ impl ActiveFaults {
             state: FaultState::Injecting,
             targets: Vec::new(),
             effective_ns: None,
+            heal_began_ns: None,
             working: cluster.group.working(),
         };
         self.by_id.insert(planned.id, active);
@@ -132,12 +135,14 @@ impl ActiveFaults {
     }
 
     /// Heals fault `id` if it is installed and not permanent.
-    pub fn heal(&mut self, id: u64, out: Out<'_>) {
+    pub fn heal(&mut self, id: u64, now_ns: u64, out: Out<'_>) {
         if let Some(active) = self.by_id.get_mut(&id)
             && active.is_steady()
             && !active.planned.is_forever()
         {
             active.state = FaultState::Healing;
+            // An operation has no effect that healing would remove.
+            active.heal_began_ns = (!active.is_operation()).then_some(now_ns);
             out.push(Command::Heal { id });
         }
     }

@@ -216,6 +216,24 @@ impl ConditionContext<'_> {
         })
     }
 
+    /// Returns a replaced leader that still answers consumers, if that is all that keeps them from
+    /// advancing. They have had an answer after `since_ns` from each partition that they are stuck on.
+    pub fn misleading_leader(&self, since_ns: u64) -> Option<String> {
+        let stale = self.cluster.older_leaders();
+        let stuck = Vec::from_iter(self.unconsumed());
+        let mut leader = None;
+        for (partition, key) in self.cluster.partitions() {
+            if !stuck.contains(&key) {
+                continue;
+            }
+            if self.cluster.clients.last_answer_ns(partition) <= Some(since_ns) {
+                return None;
+            }
+            leader = Some(stale.iter().find(|leader| leader.key == key)?);
+        }
+        leader.map(|leader| leader.node.clone())
+    }
+
     /// Returns the partitions whose last event precedes the step.
     fn idle(
         &self,

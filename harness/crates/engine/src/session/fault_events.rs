@@ -103,7 +103,7 @@ fn action(kind: FaultKind) -> Option<FaultAction> {
     })
 }
 
-pub(super) fn healed(report: HealReport) -> FaultPhase {
+pub(super) fn healed(active: &ActiveFault, report: HealReport) -> FaultPhase {
     let rejections = report.rejections.into_iter().map(|rejection| Rejection {
         client: rejection.client,
         error: match rejection.error {
@@ -114,6 +114,7 @@ pub(super) fn healed(report: HealReport) -> FaultPhase {
         partitions: rejection.partitions,
     });
     FaultPhase::Healed {
+        began_ns: active.heal_began_ns,
         links: report.links.iter().map(|link| json!(link)).collect(),
         requests: report.requests,
         applied_late: report.applied_late,

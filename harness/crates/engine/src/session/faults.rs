@@ -63,8 +63,8 @@ impl Faults {
     }
 
     /// Heals fault `id`, whose planned duration has passed.
-    pub fn expire(&mut self, id: u64, out: Out<'_>) {
-        self.active.heal(id, out);
+    pub fn expire(&mut self, id: u64, now_ns: u64, out: Out<'_>) {
+        self.active.heal(id, now_ns, out);
     }
 
     /// Advances the script, whose timer has fired.
@@ -109,7 +109,7 @@ impl Faults {
         }
         let ids: Vec<u64> = self.active.by_id.keys().copied().collect();
         for id in ids {
-            self.active.heal(id, out);
+            self.active.heal(id, context.now_ns, out);
         }
     }
 
@@ -216,7 +216,7 @@ impl Faults {
         self.active.by_id.insert(id, active);
         context.stats.faults += 1;
         if self.is_healing_all {
-            self.active.heal(id, out);
+            self.active.heal(id, context.now_ns, out);
         }
     }
 
@@ -237,7 +237,7 @@ impl Faults {
         let PlannedFault { id, fault, .. } = &active.planned;
         self.active.restarting.push(Restarting {
             nodes,
-            healed: fault_events::record(active, fault_events::healed(report)),
+            healed: fault_events::record(active, fault_events::healed(active, report)),
             operation: fault.kind().is_operation().then(|| (*id, fault.name())),
         });
     }

@@ -127,7 +127,10 @@ impl<W: Workload> Session<W> {
             match timer {
                 TimerKind::Generate | TimerKind::Phase => {}
                 TimerKind::Fault => self.with_faults(Faults::advance_script),
-                TimerKind::Heal(id) => self.faults.expire(id, &mut self.cx.commands),
+                TimerKind::Heal(id) => {
+                    self.faults
+                        .expire(id, self.cx.now_ns, &mut self.cx.commands)
+                }
                 TimerKind::Client(client) => self.workload.on_timer(client, &mut self.cx),
             }
         }

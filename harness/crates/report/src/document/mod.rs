@@ -42,6 +42,17 @@ impl Document {
     }
 }
 
+/// A result that fits one screen of a terminal, which is read from the bottom.
+#[derive(Debug, Clone)]
+pub struct Brief {
+    /// What happened, in a few lines.
+    pub overview: Vec<Block>,
+    /// The verdict and the fix.
+    pub headline: Headline,
+    /// Paths and commands.
+    pub next_steps: Vec<Block>,
+}
+
 /// The opening of a report: the result, its cause and its fix. Renderers omit the parts that are empty.
 #[derive(Debug, Clone, Default)]
 pub struct Headline {

@@ -112,6 +112,7 @@ fn jepsen_window(name: &str, op: &Op) -> FaultWindow {
         from_ns: op.time,
         installed_ns: op.time,
         to_ns: None,
+        heal_began_ns: None,
         injection: Box::default(),
         rejections: Vec::new(),
     }

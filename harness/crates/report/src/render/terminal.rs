@@ -8,7 +8,7 @@ use super::layout::{
     total_width,
 };
 use super::screen::Screen;
-use crate::document::{Block, Document, Fact, Headline, Section, Status, Table, metrics_table};
+use crate::document::{Block, Brief, Document, Fact, Section, Status, Table, metrics_table};
 use crate::escape::printable;
 use crate::text::{join, text_if};
 
@@ -35,23 +35,20 @@ pub fn terminal(document: &Document, screen: Screen) -> String {
     }
 }
 
-/// Renders a result in the order in which a terminal is read, from the bottom: its `overview`, then its
-/// `headline`, and last the paths and commands in `next_steps`.
-pub fn one_screen(
-    overview: &[Block],
-    headline: &Headline,
-    next_steps: &[Block],
-    screen: Screen,
-) -> String {
-    let mut ending = Document::new(headline.clone());
-    ending.summary = next_steps.to_vec();
-    join(
-        [
-            terminal_blocks(overview, screen.columns),
-            terminal(&ending, screen),
-        ],
-        "\n",
-    )
+/// Renders `brief` with the system first, so that it ends with the verdict, the fix and the next steps.
+pub fn one_screen(brief: Brief, screen: Screen) -> String {
+    let mut ending = Document::new(brief.headline);
+    ending.summary = brief.next_steps;
+    let system = printable(&std::mem::take(&mut ending.headline.system));
+    let parts = [
+        text_if(
+            !system.is_empty(),
+            labeled_paragraph("System", &system, screen.columns),
+        ),
+        terminal_blocks(&brief.overview, screen.columns),
+        terminal(&ending, screen),
+    ];
+    join(parts, "\n")
 }
 
 /// Renders `blocks` for a terminal that is `columns` characters wide.
@@ -99,11 +96,11 @@ fn block(block: &Block, columns: usize) -> String {
             let lines = text
                 .lines()
                 .map(|line| format!("    {}\n", printable(line)));
-            format!(
-                "\n{}\n{}",
-                paragraph(caption, columns),
-                String::from_iter(lines)
-            )
+            let caption = text_if(
+                !caption.is_empty(),
+                format!("\n{}\n", paragraph(caption, columns)),
+            );
+            caption + &String::from_iter(lines)
         }
         Block::Columns(parts) => format!("\n{}", sections(parts, columns)),
         Block::Details(_) | Block::Figure(_) => String::new(),

@@ -7,6 +7,7 @@ use plimsoll_checkers::{Anomaly, AnomalySummary, AnyVerdict, Finding, RecordsAtR
 
 use crate::document::{Block, Cell, Section};
 use crate::events::RunEvents;
+use crate::figures::Figures;
 use crate::losses::{LossReport, UninjectedFault, uninjected_faults};
 use crate::meta::RunMeta;
 use crate::numbers::{counted, seconds};
@@ -14,6 +15,8 @@ use crate::outcome::{Effect, Outcome};
 use crate::stalls::Stalls;
 use crate::text::text_if;
 use crate::timeline;
+
+pub(super) const TIMELINE: &str = "Timeline";
 
 /// The destination of a document, which determines its level of detail.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -30,6 +33,7 @@ pub(super) struct Context<'a> {
     pub verdict: &'a AnyVerdict,
     pub stalls: &'a Stalls,
     pub outcome: Outcome,
+    pub figures: &'a Figures,
     pub meta: &'a RunMeta,
     pub losses: &'a LossReport,
     pub records_at_risk: Option<RecordsAtRisk>,
@@ -116,8 +120,8 @@ impl Context<'_> {
         let ranges = &self.losses.ranges;
         let listed = &ranges[..ranges.len().min(self.max_rows(0))];
         let figure = timeline::figure(self.history, self.events, self.verdict, listed);
-        let blocks = vec![Block::Paragraph(introduction), Block::Figure(figure)];
-        Section::new("Timeline", blocks)
+        let blocks = vec![Block::Figure(figure), Block::Paragraph(introduction)];
+        Section::new(TIMELINE, blocks)
     }
 
     /// Returns the kinds of fault that were requested but never injected.

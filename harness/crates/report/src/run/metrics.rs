@@ -3,7 +3,8 @@
 use plimsoll_checkers::{Latency, Totals};
 
 use crate::document::{Cell, Fact};
-use crate::numbers::{NOT_MEASURED, count, duration_ms, measured, outage_ms, share};
+use crate::figures::{DowntimeFigure, Figures};
+use crate::numbers::{NOT_MEASURED, count, duration_ms, measured, share};
 use crate::text::text_if;
 
 /// Returns a count that is highlighted unless it is zero.
@@ -26,10 +27,14 @@ pub(super) fn write_outcomes(totals: &Totals) -> [Fact; 4] {
 }
 
 /// Returns the downtime of writes and of reads.
-pub(super) fn downtimes(totals: &Totals) -> [Fact; 2] {
+pub(super) fn downtimes(figures: &Figures) -> [Fact; 2] {
+    let fact = |name, figure: Option<DowntimeFigure>| match figure {
+        Some(figure) => Fact::new(name, figure.to_string()).note(figure.remark()),
+        None => Fact::new(name, NOT_MEASURED),
+    };
     [
-        Fact::new("write downtime", outage_ms(totals.unavailable_ms)),
-        Fact::new("read downtime", outage_ms(totals.reads_unavailable_ms)),
+        fact("write downtime", figures.write_downtime),
+        fact("read downtime", figures.read_downtime),
     ]
 }
 

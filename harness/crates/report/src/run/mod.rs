@@ -1,5 +1,6 @@
 //! Builds the reports of one run, for any workload.
 
+mod brief;
 mod cause;
 mod context;
 mod environment;
@@ -29,6 +30,7 @@ use thiserror::Error;
 use crate::document::{Block, Document, Section};
 use crate::escape::printable_json;
 use crate::events::RunEvents;
+use crate::figures::Figures;
 use crate::losses::LossReport;
 use crate::meta::{RunMeta, is_external};
 use crate::outcome::{Effect, Outcome};
@@ -55,6 +57,7 @@ pub struct RunReport<'h> {
     verdict: AnyVerdict,
     stalls: Stalls,
     outcome: Outcome,
+    figures: Figures,
     meta: RunMeta,
     /// Empty unless the workload is a log.
     losses: LossReport,
@@ -80,6 +83,7 @@ pub struct WriteError {
 #[derive(Serialize)]
 struct VerdictFile<'a> {
     result: Outcome,
+    figures: &'a Figures,
     #[serde(flatten)]
     verdict: &'a AnyVerdict,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
@@ -129,6 +133,7 @@ impl<'h> RunReport<'h> {
             _ => Default::default(),
         };
         Self {
+            figures: Figures::new(history, &events.timeline, &verdict, &stalls, &sites),
             history,
             events,
             stalls,
@@ -152,6 +157,11 @@ impl<'h> RunReport<'h> {
         self.outcome
     }
 
+    /// Returns the loss and the downtime, with what ended them.
+    pub fn figures(&self) -> &Figures {
+        &self.figures
+    }
+
     /// Returns the timeline of the history, so that other measurements need not index it again.
     pub fn timeline(&self) -> &Timeline {
         &self.events.timeline
@@ -171,6 +181,7 @@ impl<'h> RunReport<'h> {
     pub fn json(&self) -> String {
         let json = serde_json::to_string_pretty(&VerdictFile {
             result: self.outcome,
+            figures: &self.figures,
             verdict: &self.verdict,
             changed_timers: &self.meta.header.changed_timers,
             log: matches!(self.verdict, AnyVerdict::Log(_)).then_some(LogFields {
@@ -186,7 +197,15 @@ impl<'h> RunReport<'h> {
         }))
     }
 
-    /// Returns the summary for a terminal. It names the HTML page if one has been written.
+    /// Returns the result on one screen. It names the HTML page if one has been written.
+    pub fn one_screen(&self, screen: Screen) -> String {
+        let context = self.context(Medium::Terminal);
+        let next_steps = self.next_steps(&context, self.verdict.replay());
+        let headline = self.document(&context).headline;
+        render::one_screen(brief::build(&context, headline, next_steps), screen)
+    }
+
+    /// Returns the result with its details, for a terminal.
     pub fn terminal(&self, screen: Screen) -> String {
         self.terminal_with_replay(screen, self.verdict.replay())
     }
@@ -195,14 +214,18 @@ impl<'h> RunReport<'h> {
     pub fn terminal_with_replay(&self, screen: Screen, replay: Option<&str>) -> String {
         let context = self.context(Medium::Terminal);
         let mut document = self.document(&context);
-        let command = |label: &str, text: &str| Block::Command(label.to_owned(), text.to_owned());
-        let commands = vec![
-            command("Report", &self.page),
-            command("Next", &log::next_step(&context).unwrap_or_default()),
-            command("Repeat", replay.unwrap_or("")),
-        ];
-        document.sections.push(Section::new("", commands));
+        let next_steps = self.next_steps(&context, replay);
+        document.sections.push(Section::new("", next_steps));
         render::terminal(&document, screen)
+    }
+
+    fn next_steps(&self, context: &Context<'_>, replay: Option<&str>) -> Vec<Block> {
+        let command = |label: &str, text: &str| Block::Command(label.to_owned(), text.to_owned());
+        vec![
+            command("Report", &self.page),
+            command("Next", &log::next_step(context).unwrap_or_default()),
+            command("Repeat", replay.unwrap_or("")),
+        ]
     }
 
     /// Returns the text of the headline, without the outcome. It may quote the history unescaped.
@@ -278,6 +301,7 @@ impl<'h> RunReport<'h> {
     fn html_in(&self, dir: Option<&Path>) -> String {
         let context = self.context(Medium::Page);
         let mut document = self.document(&context);
+        lead_with_timeline(&mut document);
         document.sections.push(environment::section(&context, dir));
         document.stylesheet = FIGURE_CSS;
         document.links = dir.map(crate::links::from_run).unwrap_or_default();
@@ -292,6 +316,7 @@ impl<'h> RunReport<'h> {
             verdict: &self.verdict,
             stalls: &self.stalls,
             outcome: self.outcome,
+            figures: &self.figures,
             meta: &self.meta,
             losses: &self.losses,
             records_at_risk: self.records_at_risk,
@@ -335,6 +360,17 @@ impl<'h> RunReport<'h> {
         sections.insert(0, inconclusive::section(context));
         headline::complete(&mut document, context);
         document
+    }
+}
+
+/// Moves the timeline directly below the headline, so that it is on the first screen and the first sheet.
+fn lead_with_timeline(document: &mut Document) {
+    let sections = &mut document.sections;
+    let is_timeline = |section: &Section| section.title == context::TIMELINE;
+    if let Some(position) = sections.iter().position(is_timeline) {
+        let timeline = sections.remove(position);
+        let summary = Section::new("", std::mem::take(&mut document.summary));
+        sections.splice(..0, [timeline, summary]);
     }
 }
 

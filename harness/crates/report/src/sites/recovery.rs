@@ -26,8 +26,7 @@ enum Fault<'a> {
 impl<'a> SiteRecovery<'a> {
     /// Defines the figure, for every page that shows it beside a downtime.
     pub const LEGEND: &'static str = "Recovery time runs from the start of a fault on a site until every \
-        partition has acknowledged a write. Downtime is the sum of a run's outages, so it includes any \
-        before that fault, such as while the link to the site was degraded.";
+        partition has acknowledged a write.";
 
     /// Returns one for each site that was down or destroyed, and one for each side of a cut.
     pub fn all(measures: &'a SiteMeasures) -> Vec<Self> {

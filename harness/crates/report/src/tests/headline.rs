@@ -87,7 +87,6 @@ fn a_loss_opens_with_its_cause_one_example_its_fix_and_the_cost() {
     let opening = opening(&history);
     let parts = [
         "LOSS, PERMITTED: 2 of 4 acknowledged records were lost. The settings do not protect against this.",
-        "\"Permitted\" does not mean harmless.",
         "Cause: With acks=1, a broker confirms a record before",
         "Example (1 record): n1 was killed at 1.0 s",
         "Fix: Set acks=all.",
@@ -105,8 +104,7 @@ fn a_loss_opens_with_its_cause_one_example_its_fix_and_the_cost() {
 fn a_pass_with_acks_1_says_what_a_crash_could_have_lost() {
     let parts = [
         "These settings can still lose records in a crash.",
-        "a leader had at most 2 of them.",
-        "grows with the write rate and the replication delay",
+        "At this rate, a leader has at most 2 records that no follower has yet",
     ];
     assert_contains(&opening(&without_loss().history()), &parts);
 
@@ -120,14 +118,15 @@ fn a_pass_with_acks_1_says_what_a_crash_could_have_lost() {
 }
 
 #[test]
-fn a_loss_says_for_how_long_replication_was_blocked_before_the_crash() {
+fn a_loss_says_that_replication_was_blocked_before_the_crash() {
     let hold = json!({"id": 1, "phase": "installed", "targets": ["n1"], "plane": "replication"});
     let history = Script::leader_killed()
         .nemesis(880, "partition", hold)
         .fail_over()
         .history();
     let parts = [
-        "the test blocked the replication of n1 for 120 ms before it.",
+        "was lost: all that the followers had not copied yet.",
+        "Replication was blocked just before the crash",
         "n1 had its replication blocked at 0.9 s and n1 was killed at 1.0 s.",
         "Fix: Set acks=all.",
     ];
@@ -431,9 +430,7 @@ fn a_loss_names_the_failure_before_its_cause_and_says_that_it_was_not_kafka() {
 
 #[test]
 fn a_loss_says_when_its_size_does_not_carry_over() {
-    let mut script = Script::leader_killed().fail_over();
-    script.header["setup"] = json!({"is_simulated": true});
-    let history = script.history();
+    let history = Script::leader_killed().fail_over().history();
     let text = |kind| {
         let mut verdict = log_verdict(&history);
         verdict.measures.causes[0].kind = kind;
@@ -441,13 +438,9 @@ fn a_loss_says_when_its_size_does_not_carry_over() {
     };
     assert_contains(
         &text(CauseKind::PowerLoss),
-        &[
-            "By default, Linux",
-            "about 30 s of writes",
-            "The simulator has no such limit",
-        ],
+        &["all that were not yet on disk", "can erase 30 s of writes"],
     );
-    let warning = "can be far larger than in this run";
+    let warning = "all that were written while the followers lagged";
     assert_contains(&text(CauseKind::UncleanElection), &[warning]);
     assert!(!text(CauseKind::LeaderChange).contains(warning));
 }
@@ -458,7 +451,8 @@ fn a_pass_states_its_write_downtime() {
     script.header["guarantees"]["settings"]["acks"] = json!("all");
     let history = script.history();
     let mut verdict = log_verdict(&history);
-    verdict.totals.unavailable_ms = Some(63_200);
+    let outages = &mut verdict.measures.unavailable.writes.outages_ms;
+    outages.insert("log-0".to_owned(), vec![(0, 63_200)]);
     assert_eq!(
         report(&history, verdict).headline(),
         "No acknowledged record was lost (2 acknowledged). Write downtime was 63.2 s."

@@ -77,10 +77,12 @@ fn kafka_log(run: Run<'_>, codec: KafkaCodec) -> BoundWorkload {
 
 fn log_config(run: Run<'_>) -> LogConfig {
     let options = run.options;
+    let description = &run.cluster.system.description;
     LogConfig {
+        behavior: options.client_behavior(description),
         topic: run.effective.topic(),
         topic_exists: run.effective.topic_created,
-        starts_settled: run.cluster.system.description.state == State::Protocol,
+        starts_settled: description.state == State::Protocol,
         client_rack: options.client_config.rack().map(str::to_owned),
         send: SendPolicy {
             mode: match run.cluster.system.library {
@@ -92,7 +94,7 @@ fn log_config(run: Run<'_>) -> LogConfig {
             acks: options.acks.wire(),
             retries: run.effective.retries(),
             idempotent: options.idempotent,
-            request_timeout_ms: options.client_config.request_timeout_ms(),
+            request_timeout_ms: options.request_timeout_ms(description),
             format: run.effective.record_format(),
         },
     }

@@ -2,7 +2,7 @@
 //! sent, so the list cannot miss one.
 
 use plimsoll_report::{ChangedTimers, RAW_PRODUCER_TIMER};
-use plimsoll_spec::options::producer_config;
+use plimsoll_spec::options::{REQUEST_TIMEOUT, producer_config};
 
 use super::library::group_config;
 use super::pipeline::txn_config;
@@ -33,19 +33,24 @@ fn library_timers(run: Run<'_>) -> impl Iterator<Item = (String, u64)> {
         .filter_map(|(name, ms)| Some((name, ms.parse().ok()?)))
 }
 
-/// plimsoll's own clients give up on a silent node much sooner than a library does.
-fn raw_client_timers(run: Run<'_>) -> impl Iterator<Item = (String, u64)> {
+/// An eager client of ours gives up on a silent node much sooner than a library does.
+fn raw_client_timers(run: Run<'_>) -> Vec<(String, u64)> {
     let options = run.options;
-    let workload = run.options.workload.properties();
+    let description = &run.cluster.system.description;
+    let request_ms = options.request_timeout_ms(description);
+    if options.is_like_java(description) {
+        let is_given = options
+            .client_config
+            .settings()
+            .contains_key(REQUEST_TIMEOUT);
+        let is_scaled = run.cluster.is_built_in_broker() && !is_given;
+        return Vec::from_iter(is_scaled.then(|| (REQUEST_TIMEOUT.to_owned(), request_ms)));
+    }
+    let workload = options.workload.properties();
     let is_raw = workload.runs_producer && !options.client.is_library();
-    let producer = is_raw.then(|| {
-        (
-            RAW_PRODUCER_TIMER,
-            options.client_config.request_timeout_ms(),
-        )
-    });
+    let producer = is_raw.then_some((RAW_PRODUCER_TIMER, request_ms));
     let timers = producer
         .into_iter()
         .chain(workload.raw_timeouts.iter().copied());
-    timers.map(|(name, ms)| (name.to_owned(), ms))
+    timers.map(|(name, ms)| (name.to_owned(), ms)).collect()
 }

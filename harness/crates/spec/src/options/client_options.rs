@@ -13,6 +13,7 @@ use super::client_config::names::{self, MAX_IN_FLIGHT};
 use super::config_names::suggestion;
 use super::declarations::{Key, Options};
 use super::overrides::Overrides;
+use super::raw_client::{JAVA_REQUEST_TIMEOUT_MS, METADATA_MAX_AGE};
 
 /// Settings that also have an option: (setting, option).
 pub(super) const OPTIONS: [(&str, Key); 3] = [
@@ -22,8 +23,6 @@ pub(super) const OPTIONS: [(&str, Key); 3] = [
 ];
 /// Brokers remember the last five batches of each producer.
 const IDEMPOTENT_IN_FLIGHT_MAX: u32 = 5;
-/// The default `request.timeout.ms` of kafka-clients.
-const JAVA_REQUEST_TIMEOUT_MS: u64 = 30_000;
 
 impl Options {
     /// Returns the bundled client library and its version, unless the jars are the user's own.
@@ -201,7 +200,12 @@ impl ClientConfig {
                 )));
             }
         }
-        for name in ["linger.ms", "max.block.ms", names::CANCEL_AFTER] {
+        for name in [
+            "linger.ms",
+            "max.block.ms",
+            METADATA_MAX_AGE,
+            names::CANCEL_AFTER,
+        ] {
             if self.settings.contains_key(name) && self.millis(name).is_none() {
                 return Err(UsageError(format!(
                     "{name} must be a number of milliseconds"

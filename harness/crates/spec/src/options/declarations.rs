@@ -115,9 +115,10 @@ declare_options! {
         /// as with flush.messages=1. With never, they leave it to the operating system
         Flush flush: Flush = "never"
             => "flush", Flush::from_str, value("POLICY").one_of(Flush::VARIANTS);
-        /// Leave the timers of Kafka and of the client library at their defaults, instead of
-        /// shortening them to fit a short run. The built-in broker keeps its short timers. An audit
-        /// turns this on
+        /// Predict production: Kafka and the client library keep their default timers, and the raw client
+        /// behaves as Kafka's Java clients do. Otherwise the timers are short, which fits more faults into
+        /// a run. It is on in an audit, a comparison of incidents and a scenario. The built-in broker
+        /// keeps its short timers
         DefaultTimers default_timers: bool = "false" => "default-timers", boolean, switch().tuning();
         /// replica.lag.time.max.ms for a cluster that plimsoll configures
         ReplicaLagTimeMax replica_lag_time_max: Duration = "2s"
@@ -177,9 +178,11 @@ declare_options! {
         /// `plimsoll list systems` shows the others. A library takes an optional :VERSION, and uses its own
         /// defaults for acks, idempotence and retries
         Client client: ClientChoice = "raw" => "client", parse::client, value("CLIENT");
-        /// How often the producer may retry a record. It defaults to 0, or to the client library's default
+        /// How often the producer may retry a record. It defaults to 0, or to the client library's default.
+        /// With `default-timers`, the raw client retries until delivery.timeout.ms
         Retries retries: u32 => "retries", number(0..=u32::MAX), value("N");
-        /// Enable the idempotent producer (KIP-98). On NATS, records get a Nats-Msg-Id
+        /// Enable the idempotent producer (KIP-98). With `default-timers` and acks=all, the raw client has
+        /// it by default. On NATS, records get a Nats-Msg-Id
         Idempotent idempotent: bool = "false" => "idempotent", boolean, switch();
         /// Producer and consumer settings, as NAME=VALUE pairs or a .properties file
         ClientConfig client_config: ClientConfig = ""
@@ -336,7 +339,7 @@ declare_options! {
         RunTimeout run_timeout: Duration => "run-timeout", parse_duration, value("TIME").generic().tuning();
         /// Directory in which each result gets a directory of its own
         Out out: PathBuf = "results" => "out", parse::path, value("DIR").common().generic();
-        /// Format of the result on stdout. With full, a soak also prints the details that are on its page
+        /// Format of the result on stdout. With full, it also has the details that are on the page
         Format format: Format = "human"
             => "format", Format::from_str, value("FORMAT").one_of(Format::VARIANTS).common().generic();
     }

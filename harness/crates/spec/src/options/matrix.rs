@@ -1,6 +1,8 @@
 //! Options with several values, whose combinations a campaign compares.
 
 use plimsoll_engine::usage::UsageError;
+use plimsoll_report::text::text_if;
+use plimsoll_systems::BrokerConfig;
 use serde::{Deserialize, Serialize};
 
 use super::declarations::{Key, Setting};
@@ -63,13 +65,14 @@ impl Matrix {
     /// # Errors
     /// If an option has several.
     pub fn single(&self) -> Result<Overrides, UsageError> {
-        match self.axes().first() {
-            Some(key) => Err(UsageError(format!(
-                "{key} has several values; choose one, or use `plimsoll compare{}`",
-                self.filter(|setting| setting.key() == *key).flags()
-            ))),
-            None => Ok(self.last()),
-        }
+        let Some(&key) = self.axes().first() else {
+            return Ok(self.last());
+        };
+        let values = self.filter(|setting| setting.key() == key).flags();
+        let list = text_if(key.takes_kafka_settings(), "; write a list as NAME=[A,B]");
+        Err(UsageError(format!(
+            "{key} has several values; choose one, or use `plimsoll compare{values}`{list}"
+        )))
     }
 
     /// Returns the options that have several values, in order of first occurrence.
@@ -104,9 +107,22 @@ impl Matrix {
 }
 
 impl Key {
-    /// Parses values to compare, such as `1,2,3`. Returns `None` if the commas are part of one value,
+    fn takes_kafka_settings(self) -> bool {
+        matches!(
+            self,
+            Key::BrokerConfig | Key::TopicConfig | Key::ClientConfig
+        )
+    }
+
+    /// Parses values to compare, such as `1,2,3` or `linger.ms=0,50`. Returns `None` if the commas are part of one value,
     /// as in `kill,pause` or `quorum:W=2,R=2`.
     pub fn split_values(self, text: &str) -> Option<Vec<Setting>> {
+        if self.takes_kafka_settings() {
+            let combinations = BrokerConfig::parse_combinations(text)?.into_iter();
+            return combinations
+                .map(|config| self.parse(&config.to_pairs()).ok())
+                .collect();
+        }
         if self.info().syntax_of(text) != Syntax::Word || PER_RUN_OPTIONS.contains(&self) {
             return None;
         }
@@ -160,6 +176,22 @@ mod tests {
             assert_eq!(spaced.unwrap(), key.parse(list).unwrap());
         }
         assert_eq!(Key::Acks.split_values("1, all").unwrap().len(), 2);
+    }
+
+    #[test]
+    fn a_kafka_setting_is_varied_like_an_option() {
+        let values = |text| {
+            let settings = Key::TopicConfig.split_values(text)?;
+            Some(Vec::from_iter(settings.iter().map(Setting::text)).join(" "))
+        };
+        assert_eq!(values("a=1,2,b=[x,y]").unwrap(), "a=1,b=[x,y] a=2,b=[x,y]");
+        assert_eq!(
+            values("a=1,2,b=3,4").unwrap(),
+            "a=1,b=3 a=1,b=4 a=2,b=3 a=2,b=4"
+        );
+        for single in ["a=1,b=[x,y]", "1,a=2", "client.properties", ""] {
+            assert_eq!(values(single), None, "{single}");
+        }
     }
 
     #[test]

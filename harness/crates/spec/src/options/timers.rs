@@ -83,10 +83,12 @@ impl Options {
     }
 
     /// Returns how much longer than with the short timers a client may wait for a failed broker.
-    pub fn client_delay_ms(&self) -> u64 {
+    pub fn client_delay_ms(&self, description: &Description) -> u64 {
         let extra_ms = self.client_config.extra_attempt_ms();
         if self.keeps_client_timers() {
             extra_ms.max(LIBRARY_ATTEMPT_MS)
+        } else if self.is_like_java(description) {
+            self.request_timeout_ms(description)
         } else {
             extra_ms
         }
@@ -99,7 +101,7 @@ impl Options {
             .settle_limit
             .ms
             .max(SETTLE_LIMIT_FACTOR * recovery_ms);
-        let mut default_ms = cluster_ms + self.client_delay_ms();
+        let mut default_ms = cluster_ms + self.client_delay_ms(description);
         if self.workload.properties().has_group {
             default_ms = default_ms.max(GROUP_SETTLE_LIMIT_MS);
         }

@@ -76,6 +76,8 @@ impl<'a> Layers<'a> {
         let options = scenario.options.clone().without(&replaced);
         self.add(&options.clone().with_implied_nodes());
         self.from_scenario = options;
+        // Whoever runs a scenario asks what it would cost in production.
+        self.add(&Overrides::default().with(Setting::DefaultTimers(true)));
         Ok(Some(scenario))
     }
 

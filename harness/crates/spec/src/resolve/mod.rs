@@ -80,6 +80,9 @@ pub fn resolve(
     layers.options.apply_member_defaults(&layers.explicit);
     layers.add_kafka_settings(&description)?;
     layers.options.apply_pipeline_defaults(&layers.explicit);
+    layers
+        .options
+        .apply_java_defaults(&layers.explicit, &description);
     let Layers {
         mut options,
         explicit,

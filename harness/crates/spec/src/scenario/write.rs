@@ -12,10 +12,12 @@ use toml::{Table, Value};
 use super::file::Scenario;
 use super::request::{apis_value, count_value, delay_value};
 use super::steps::{ACTIONS, ALL_FAULTS, FOREVER};
+use crate::options::{Overrides, Setting};
 
 impl Scenario {
     /// Returns the scenario as TOML, with one step per line. Loss expectations are omitted, because
-    /// generated scenarios have none.
+    /// generated scenarios have none. They come from searches, so their timers are short unless the
+    /// options say otherwise.
     pub fn to_toml(&self) -> String {
         let mut text = format!("title = {}\n", Value::from(self.title.as_str()));
         if self.minimized {
@@ -25,9 +27,10 @@ impl Scenario {
             text += &format!("expect = {}\n", Value::from(self.expect.as_str()));
         }
         let steps = String::from_iter(self.steps.iter().map(step_table).map(line));
+        let short_timers = Overrides::default().with(Setting::DefaultTimers(false));
         format!(
             "{text}\nsteps = [\n{steps}]\n\n[test]\n{}",
-            self.options.to_toml()
+            short_timers.with_all(&self.options).to_toml()
         )
     }
 }
@@ -354,7 +357,10 @@ mod tests {
             assert_eq!(read.steps.len(), scenario.steps.len());
             assert_eq!(
                 (&read.title, &read.options),
-                (&scenario.title, &scenario.options)
+                (
+                    &scenario.title,
+                    &"default-timers=false acks=1".parse().unwrap()
+                )
             );
         }
     }

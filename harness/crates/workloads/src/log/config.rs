@@ -31,6 +31,33 @@ pub struct SendPolicy {
     pub format: RecordFormat,
 }
 
+/// How our own client finds its leaders, and when it gives up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ClientBehavior {
+    /// Whether it acts as Kafka's Java producer and consumer do, so that its figures predict theirs.
+    ///
+    /// Producers and consumers then have separate metadata, which they refresh only when it is old or a
+    /// broker turns them away. A partition that does not respond holds up no other, and consumers never
+    /// choose a replica themselves. Otherwise the client is eager, which fits more faults into a search.
+    pub is_like_java: bool,
+    /// How long metadata is used while no error casts doubt on it (`metadata.max.age.ms`).
+    pub metadata_age_ms: u64,
+    /// How long a consumer waits for the response to a fetch.
+    pub read_timeout_ms: u64,
+    /// How long a send may be retried (`delivery.timeout.ms`), if its retries do not run out first.
+    pub delivery_timeout_ms: Option<u64>,
+}
+
+impl ClientBehavior {
+    /// The client of a search, which finds a new leader as soon as there is one.
+    pub const EAGER: Self = Self {
+        is_like_java: false,
+        metadata_age_ms: 250,
+        read_timeout_ms: 1500,
+        delivery_timeout_ms: None,
+    };
+}
+
 /// The settings of a [`LogWorkload`](super::LogWorkload).
 pub struct LogConfig {
     /// The topic to use.
@@ -39,6 +66,8 @@ pub struct LogConfig {
     pub topic_exists: bool,
     /// How records are sent.
     pub send: SendPolicy,
+    /// How our own producers and consumers find their leaders.
+    pub behavior: ClientBehavior,
     /// Whether clients start only when every replica is in sync.
     pub starts_settled: bool,
     /// The consumers' `client.rack`, with which they read from a follower if the leader names one.

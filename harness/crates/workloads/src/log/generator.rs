@@ -23,6 +23,14 @@ pub enum Action {
     Poll { partition: i32, from: ReadFrom },
 }
 
+impl Action {
+    pub fn partition(&self) -> i32 {
+        match self {
+            Self::Send { partition, .. } | Self::Poll { partition, .. } => *partition,
+        }
+    }
+}
+
 /// The input to the generator.
 pub struct Context<'a> {
     pub now_ns: u64,
@@ -59,6 +67,8 @@ pub struct LogSettings {
     pub clients: usize,
     /// The mean rate in operations per second. Infinity means unthrottled.
     pub rate: f64,
+    /// Whether some polls go to a random replica.
+    pub reads_any_replica: bool,
 }
 
 /// The purpose of a random stream. Each operation has a separate stream, so for a given seed a
@@ -148,7 +158,7 @@ impl LogGenerator {
         let partition = self.partition(&mut rng);
         let client = self.client(free, &mut rng);
         let leader = rng.random_range(0..100) < LEADER_READS_PERCENT;
-        let from = if leader {
+        let from = if leader || !self.settings.reads_any_replica {
             ReadFrom::Leader
         } else {
             ReadFrom::Any(rng.random())
@@ -199,6 +209,7 @@ mod tests {
             partitions: 4,
             clients: 4,
             rate: 500.0,
+            reads_any_replica: true,
         };
         let mut generator = LogGenerator::new(seed, settings, 0);
         let (mut now_ns, mut ops) = (0, Vec::new());
@@ -228,6 +239,7 @@ mod tests {
             partitions: 4,
             clients: 6,
             rate: f64::INFINITY,
+            reads_any_replica: true,
         };
         let mut generator = LogGenerator::new(5, settings, 0);
         let mut sent = Vec::new();
@@ -291,6 +303,7 @@ mod tests {
             partitions: 1,
             clients: 4,
             rate: f64::INFINITY,
+            reads_any_replica: true,
         };
         let mut generator = LogGenerator::new(1, settings, 0);
         let context = Context {

@@ -8,8 +8,6 @@ use std::collections::BTreeMap;
 use plimsoll_engine::session::{NodeIndex, Side};
 use plimsoll_kafka_client::messages::PartitionMetadata;
 
-/// The normal interval between refreshes.
-pub const REFRESH_EVERY_NS: u64 = 250_000_000;
 /// The minimum interval between refreshes.
 pub const REFRESH_GAP_NS: u64 = 25_000_000;
 
@@ -20,6 +18,8 @@ pub struct SideMetadata {
     pub in_flight: bool,
     pub requested_ns: u64,
     pub requested_node: NodeIndex,
+    /// A broker that has just failed a request, and that the next refresh passes over.
+    pub suspect: Option<NodeIndex>,
     turn: usize,
     topic_id: Option<String>,
     partitions: BTreeMap<i32, PartitionMetadata>,
@@ -33,6 +33,7 @@ impl SideMetadata {
             in_flight: false,
             requested_ns: 0,
             requested_node: 0,
+            suspect: None,
             turn: 0,
             topic_id: None,
             partitions,

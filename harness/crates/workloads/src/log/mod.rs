@@ -29,17 +29,17 @@ mod worker;
 use std::collections::BTreeMap;
 
 pub use companion::Companion;
-pub use config::{LogConfig, SendMode, SendPolicy};
+pub use config::{ClientBehavior, LogConfig, SendMode, SendPolicy};
 pub(crate) use control::CONTROL_CLIENT;
 use plimsoll_checkers::history::Header;
 use plimsoll_checkers::history::events::FollowerReads;
 use plimsoll_checkers::history::events::Stall;
 use plimsoll_checkers::{Checker, LogChecker};
 use plimsoll_engine::session::{
-    self, ClientId, ClientStage, NodeIndex, Phase, Role, SessionSettings, Side, TimerKind, key,
+    self, ClientId, ClientPlan, ClientStage, NodeIndex, Phase, Role, SessionSettings, Side,
+    TimerKind, key,
 };
 use plimsoll_engine::{ClientError, Workload};
-pub use polls::READ_TIMEOUT_MS;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 
@@ -215,21 +215,23 @@ impl Workload for LogWorkload {
 impl LogWorkload {
     /// Creates the workload for a session with `settings`.
     pub fn new(config: LogConfig, settings: &SessionSettings) -> Self {
-        let mut sides: Vec<Side> = settings.clients.iter().map(|client| client.side).collect();
-        sides.push(Side::Everywhere);
-        sides.sort_unstable();
-        sides.dedup();
-        let side_index = |side| sides.binary_search(&side).unwrap_or(0);
-        let workers = settings
-            .clients
-            .iter()
-            .zip(0..)
-            .map(|(plan, process)| Worker::new(plan.clone(), side_index(plan.side), process));
+        let is_like_java = config.behavior.is_like_java;
+        // A Java producer learns nothing from the errors that a consumer gets.
+        let cache_of = |plan: &ClientPlan| (plan.side, is_like_java && plan.role == Role::Consumer);
+        let mut caches = Vec::from_iter(settings.clients.iter().map(cache_of));
+        caches.push((Side::Everywhere, false));
+        caches.sort_unstable();
+        caches.dedup();
+        let workers = settings.clients.iter().zip(0..).map(|(plan, process)| {
+            let cache = caches.binary_search(&cache_of(plan)).unwrap_or(0);
+            Worker::new(plan.clone(), cache, process)
+        });
+        let sides = caches.iter().map(|(side, _)| SideMetadata::new(*side));
         Self {
             config,
             node_count: settings.nodes.len(),
             workers: workers.collect(),
-            sides: sides.iter().map(|side| SideMetadata::new(*side)).collect(),
+            sides: sides.collect(),
             free: Free::default(),
             generator: None,
             jitter: ChaCha8Rng::seed_from_u64(settings.seed ^ STREAM_JITTER),
@@ -296,6 +298,11 @@ impl LogWorkload {
     }
 
     fn start(&mut self, worker: usize, action: Action, cx: &mut Cx) {
+        // Without a fault no worker is held up, and a measurement of speed needs them all.
+        let may_hang = self.config.behavior.is_like_java && cx.stats.active_faults > 0;
+        if may_hang && self.is_saturated(worker, action.partition()) {
+            return;
+        }
         let role = self.workers[worker].plan.role;
         let free = self.free.for_role(role);
         if let Some(position) = free.iter().position(|w| *w == worker) {
@@ -307,12 +314,27 @@ impl LogWorkload {
         }
     }
 
+    /// Returns whether `partition` already has its share of the workers that stand for one Java client
+    /// together with `worker`. That client would buffer a record, and go on with the other partitions.
+    fn is_saturated(&self, worker: usize, partition: i32) -> bool {
+        let own = &self.workers[worker];
+        // A library has its own buffers, and a test may want to fill them.
+        if own.plan.role == Role::Producer && self.config.send.mode != SendMode::Direct {
+            return false;
+        }
+        let peers = self.workers.iter().filter(|other| other.side == own.side);
+        let share = peers.clone().count().div_ceil(self.partitions().max(1));
+        let busy = peers.filter(|peer| peer.open_partition() == Some(partition));
+        busy.count() >= share
+    }
+
     /// Starts the clients; the run's time limit counts from here.
     fn start_clients(&mut self, cx: &mut Cx) {
         let settings = LogSettings {
             partitions: self.config.topic.partitions,
             clients: self.workers.len(),
             rate: cx.settings.rate,
+            reads_any_replica: !self.config.behavior.is_like_java,
         };
         let seed = cx.settings.seed ^ STREAM_WORKLOAD;
         let first_value = self

@@ -21,8 +21,6 @@ const MAX_BYTES: i32 = 64 * 1024;
 /// Consumers fetch more bytes when records are large, to keep ahead of retention.
 const RECORDS_PER_POLL: i32 = 64;
 const MAX_BYTES_LARGE: i32 = 4 << 20;
-/// How long the raw consumer waits for the response to a fetch.
-pub const READ_TIMEOUT_MS: u64 = 1500;
 
 impl LogWorkload {
     pub(super) fn start_poll(
@@ -79,7 +77,7 @@ impl LogWorkload {
     fn send_poll(&mut self, worker: usize, op: PollOp, request: Request, cx: &mut Cx) {
         let node = op.node;
         self.workers[worker].state = WorkerState::Polling(op);
-        cx.send(worker, node, request, READ_TIMEOUT_MS);
+        cx.send(worker, node, request, self.config.behavior.read_timeout_ms);
     }
 
     fn read_target(
@@ -117,7 +115,7 @@ impl LogWorkload {
             other => other.is_err(),
         };
         if may_be_misrouted {
-            self.schedule_refresh(self.workers[worker].side, cx);
+            self.refresh_after_error(worker, Some(op.node), cx);
         }
         let fetched = match into_fetched(result) {
             Ok(fetched) => fetched,

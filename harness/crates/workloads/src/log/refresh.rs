@@ -1,10 +1,10 @@
 //! Refreshes each side's metadata periodically, and sooner after a client error.
 
-use plimsoll_engine::session::{NodeIndex, TimerKind};
+use plimsoll_engine::session::{NodeIndex, Phase, TimerKind};
 use plimsoll_kafka_client::messages::{Request, Response};
 
-use super::metadata::{REFRESH_EVERY_NS, REFRESH_GAP_NS};
-use super::{Cx, LogWorkload, Reply};
+use super::metadata::REFRESH_GAP_NS;
+use super::{ClientBehavior, Cx, LogWorkload, MS, Reply};
 
 const METADATA_TIMEOUT_MS: u64 = 500;
 
@@ -31,7 +31,11 @@ impl LogWorkload {
         }
         metadata.in_flight = true;
         metadata.requested_ns = now_ns;
-        let node = self.next_broker(side, cx);
+        let suspect = metadata.suspect.take();
+        let mut node = self.next_broker(side, cx);
+        if Some(node) == suspect {
+            node = self.next_broker(side, cx);
+        }
         self.sides[side].requested_node = node;
         let client = self.workers.len() + side;
         let request = Request::Metadata;
@@ -60,13 +64,31 @@ impl LogWorkload {
         let requested_ns = metadata.requested_ns;
         let wait = if soon {
             REFRESH_GAP_NS
+        } else if cx.phase() == Phase::Setup {
+            ClientBehavior::EAGER.metadata_age_ms * MS
         } else {
-            REFRESH_EVERY_NS
+            (self.config.behavior.metadata_age_ms * MS).max(REFRESH_GAP_NS)
         };
         cx.timers.set(
             self.metadata_timer(side),
             (requested_ns + wait).max(cx.now_ns),
         );
+    }
+
+    /// Schedules a refresh, because `node` did not serve a request of `worker`.
+    pub(super) fn refresh_after_error(
+        &mut self,
+        worker: usize,
+        node: Option<NodeIndex>,
+        cx: &mut Cx,
+    ) {
+        let side = self.workers[worker].side;
+        // After a timeout, Java closes that connection and asks a broker to which it still has one.
+        // An isolated leader would name itself again, and cost a second timeout.
+        if self.config.behavior.is_like_java {
+            self.sides[side].suspect = node;
+        }
+        self.schedule_refresh(side, cx);
     }
 
     /// Schedules a refresh as soon as the minimum interval allows.

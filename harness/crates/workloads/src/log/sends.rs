@@ -9,7 +9,7 @@ use plimsoll_kafka_client::messages::{Produce, Request, Response};
 use rand::RngExt;
 
 use super::worker::{Identity, SendOp, WorkerState};
-use super::{Cx, LogWorkload, Reply, SendMode, record};
+use super::{Cx, LogWorkload, MS, Reply, SendMode, record};
 
 /// The pause after an unsuccessful operation, before up to 50% of jitter is added.
 const PAUSE_NS: u64 = 60_000_000;
@@ -106,13 +106,19 @@ impl LogWorkload {
     }
 
     pub(super) fn send_reply(&mut self, worker: usize, mut op: SendOp, result: Reply, cx: &mut Cx) {
-        if let Ok(Response::Produced { code, .. }) = &result
-            && *code == error_code::OUT_OF_ORDER_SEQUENCE_NUMBER
-        {
+        let is_sequence_lost = matches!(
+            result,
+            Ok(Response::Produced {
+                code: error_code::OUT_OF_ORDER_SEQUENCE_NUMBER | error_code::UNKNOWN_PRODUCER_ID,
+                ..
+            })
+        );
+        if is_sequence_lost {
             // The log has lost this producer's last records, so the broker would reject all of its later
             // ones. Kafka's clients also start a new sequence then (KIP-360).
             self.workers[worker].identity = None;
         }
+        let keeps_metadata = self.config.behavior.is_like_java && lacks_replicas(&result);
         let result = classify(result, self.config.send.acks);
         let node = op.node.map_or("-", |node| cx.cluster.name(node)).to_owned();
         op.attempts.push(Attempt {
@@ -121,20 +127,29 @@ impl LogWorkload {
             error: result.error.clone(),
             time: op.sent_ns,
         });
-        if result.outcome != Outcome::Ok {
-            self.schedule_refresh(self.workers[worker].side, cx);
+        if result.outcome != Outcome::Ok && !keeps_metadata {
+            self.refresh_after_error(worker, op.node, cx);
         }
         let used = u32::try_from(op.attempts.len()).unwrap_or(u32::MAX);
         let again = result.outcome != Outcome::Ok
             && result.retry
+            && !is_sequence_lost
             && self.config.send.mode == SendMode::Direct
             && used <= self.config.send.retries
+            && !self.has_expired(&op, cx)
             && cx.phase().runs_clients();
         if again {
             self.workers[worker].state = WorkerState::BeforeRetry(op);
             return self.back_off(worker, used, cx);
         }
         self.finish_send(worker, &op, result, cx);
+    }
+
+    /// Returns whether the delivery timeout of `op` has passed.
+    fn has_expired(&self, op: &SendOp, cx: &Cx) -> bool {
+        let timeout_ms = self.config.behavior.delivery_timeout_ms;
+        let first = op.attempts.first().zip(timeout_ms);
+        first.is_some_and(|(attempt, timeout_ms)| cx.now_ns >= attempt.time + timeout_ms * MS)
     }
 
     pub(super) fn finish_send(
@@ -269,6 +284,18 @@ impl LogWorkload {
             node: node.map(|node| cx.cluster.name(node).to_owned()),
         }
     }
+}
+
+/// Returns whether the leader has too few in-sync replicas, which is no reason to look for another.
+fn lacks_replicas(result: &Reply) -> bool {
+    use error_code::{NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS_AFTER_APPEND};
+    matches!(
+        result,
+        Ok(Response::Produced {
+            code: NOT_ENOUGH_REPLICAS | NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+            ..
+        })
+    )
 }
 
 pub(super) fn classify(result: Reply, acks: i16) -> AttemptResult {

@@ -213,6 +213,7 @@ fn config(retries: u32, idempotent: bool) -> LogConfig {
             request_timeout_ms: 1000,
         },
         topic_exists: false,
+        behavior: ClientBehavior::EAGER,
         starts_settled: false,
         client_rack: None,
     }

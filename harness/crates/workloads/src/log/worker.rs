@@ -132,6 +132,15 @@ impl Worker {
         }
     }
 
+    /// Returns the partition of its open operation.
+    pub fn open_partition(&self) -> Option<i32> {
+        match &self.state {
+            WorkerState::Sending(op) | WorkerState::BeforeRetry(op) => Some(op.partition),
+            WorkerState::Polling(op) => Some(op.read.fetch.partition),
+            WorkerState::Free | WorkerState::Paused | WorkerState::AwaitingProducerId => None,
+        }
+    }
+
     /// Returns whether the worker has no open operation.
     pub fn is_idle(&self) -> bool {
         matches!(

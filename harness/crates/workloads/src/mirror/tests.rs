@@ -338,6 +338,7 @@ fn config() -> MirrorConfig {
             broker_racks: Vec::new(),
         },
         topic_exists: false,
+        behavior: crate::log::ClientBehavior::EAGER,
         send: SendPolicy {
             mode: SendMode::Direct,
             acks: -1,

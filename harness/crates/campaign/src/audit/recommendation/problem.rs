@@ -1,6 +1,7 @@
 //! Proposes the changes that may fix a failed incident, cheapest first.
 
 use plimsoll_clusters::capabilities;
+use plimsoll_report::figures::{DowntimeFigure, Until};
 use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::{Acks, Key, Options};
 use plimsoll_systems::check_version;
@@ -17,6 +18,8 @@ use crate::audit::thresholds::{FailureKind, Thresholds};
 
 /// Kafka's default heartbeat interval is two seconds.
 const SESSION_MS_MIN: u64 = 3000;
+/// A healthy broker can take most of a second under load.
+const CLIENT_TIMER_MS_MIN: u64 = 1000;
 
 /// Returns changes to the user's broker settings with which a new topic, a group or a transaction
 /// would not outlive one broker. The incidents miss these unless they use the affected topic.
@@ -69,6 +72,13 @@ impl Problem<'_> {
         let changes = self.changes();
         let together = if self.incident == POWER_OUTAGE && self.summary.has(FailureKind::Loss) {
             changes.clone()
+        } else if self.summary.has_only(FailureKind::Downtime)
+            && self.placement_changes().is_empty()
+        {
+            self.shorter_timers()
+                .into_iter()
+                .filter(|change| changes.contains(change))
+                .collect()
         } else {
             self.placement_changes()
         };
@@ -109,7 +119,7 @@ impl Problem<'_> {
             changes.extend(self.for_loss());
         }
         if has(FailureKind::Downtime) {
-            changes.extend(self.shorter_session());
+            changes.extend(self.shorter_timers());
         }
         let mut needed = Vec::new();
         for change in changes {
@@ -230,6 +240,35 @@ impl Problem<'_> {
         let count = REPLICAS.min(self.facts.brokers);
         (self.facts.offsets_replication_factor? < count)
             .then_some(Change::OffsetsReplicationFactor(count))
+    }
+
+    /// Returns the timers that the downtime waits for. A client finds the new leader at its first timeout or
+    /// refresh after the failover, so those get a part of the limit too.
+    fn shorter_timers(&self) -> Vec<Change> {
+        let Some(limit_ms) = self.thresholds.max_downtime_ms else {
+            return Vec::new();
+        };
+        let client_ms = (limit_ms / 4).max(CLIENT_TIMER_MS_MIN);
+        let longest_ms = self
+            .summary
+            .write_downtime_ms()
+            .max(self.summary.read_downtime_ms());
+        let waits_for_timeout = self.facts.request_timeout_ms.is_some_and(|timeout_ms| {
+            // An outage is measured from the request before the one that times out, or the one after.
+            client_ms < timeout_ms && longest_ms >= Some(timeout_ms - timeout_ms / 10)
+        });
+        let waits_for_refresh = match self.summary.figures.read_downtime {
+            Some(DowntimeFigure::Open(Until::Refresh { limit_ms: age_ms })) => age_ms > limit_ms,
+            _ => false,
+        };
+        // plimsoll cannot edit the user's file.
+        let can_edit = !self.options.client_config.is_from_file;
+        let changes = [
+            self.shorter_session(),
+            (can_edit && waits_for_timeout).then_some(Change::RequestTimeoutMs(client_ms)),
+            (can_edit && waits_for_refresh).then_some(Change::MetadataAgeMs(client_ms)),
+        ];
+        changes.into_iter().flatten().collect()
     }
 
     /// A failover takes one session timeout, and clients need time to find the new leader.

@@ -85,7 +85,7 @@ impl Report<'_> {
         let names = Vec::from_iter(same.map(|(name, _)| *name));
         let others = text_if(
             names.len() < untested.len(),
-            " The other reasons are listed below.",
+            " Each incident is listed with its reason.",
         );
         Some(format!(
             "Could not test {}: {}.{others}",
@@ -127,7 +127,7 @@ impl Report<'_> {
                 related.any(|kind| finding.needs_own_fix(*kind)) || self.result.findings.len() > 1;
             let more = text_if(
                 has_more,
-                "The section \"Findings\" has further causes to fix.",
+                "The report has further causes to fix, under \"Findings\".",
             );
             return join([recommendation.unwrap_or_default(), more.as_str()], " ");
         }
@@ -137,7 +137,7 @@ impl Report<'_> {
         }
         let weak = self.result.weak_settings.len() as u64;
         let weak_fix = format!(
-            "To protect other topics, change the {} under Recommendations.",
+            "To protect other topics, change the {} under Recommendations in the report.",
             counted(weak, "broker setting")
         );
         let warning = self.data_warning();
@@ -245,7 +245,10 @@ impl Report<'_> {
         let first = incidents.find_map(|incident| incident.recommendation.as_ref()?.text.as_ref());
         match (first, names.first()) {
             (Some(text), Some(name)) if has_room => format!("For {name}: {text}"),
-            (Some(_), _) => format!("For {}, see Recommendations.", and_list(&names)),
+            (Some(_), _) => format!(
+                "For {}, see Recommendations in the report.",
+                and_list(&names)
+            ),
             (None, _) => String::new(),
         }
     }

@@ -4,7 +4,7 @@ use plimsoll_report::numbers::{duration_ms, outage_ms};
 use plimsoll_report::text::{and_list, join, text_if};
 
 use super::inputs::Report;
-use crate::audit::cost::{Cost, RUNS_MIN, exceeds_noise};
+use crate::audit::cost::{Cost, RUNS_MIN, WAITS_FOR_LAG, exceeds_noise};
 use crate::audit::result::{IncidentResult, Recommendation};
 
 impl Report<'_> {
@@ -20,6 +20,18 @@ impl Report<'_> {
             );
             sentences.push(text_if(!rises.is_empty(), downtime));
         }
+        let starts_waiting = self.incidents_to_fix().any(|incident| {
+            let after = incident
+                .recommendation
+                .as_ref()
+                .and_then(Recommendation::after);
+            !incident.summary.figures.waits_for_lag
+                && after.is_some_and(|after| after.figures.waits_for_lag)
+        });
+        sentences.push(text_if(
+            starts_waiting,
+            format!("With the fix, {WAITS_FOR_LAG}."),
+        ));
 
         let incidents = self.incidents_to_fix();
         let fixes = incidents.filter_map(|incident| incident.recommendation.as_ref());
@@ -40,8 +52,11 @@ impl Report<'_> {
         if is_measured || !fix.is_costly() {
             return self.measured_cost(fix);
         }
-        let drawbacks = fix.changes.iter().filter_map(|change| change.drawback());
-        join(drawbacks.map(|drawback| drawback.text), " ")
+        let drawbacks = fix.changes.iter().filter_map(|change| {
+            let (name, text) = (self.describe(&[*change]), change.drawback()?.text);
+            Some(format!("The drawback of {name}: {text}"))
+        });
+        join(drawbacks, " ")
     }
 
     /// Says what the changes of `fix` cost in repeated runs of a broker crash.
@@ -85,8 +100,8 @@ fn write_downtime_rise(incident: &IncidentResult) -> Option<String> {
     }
     rise(
         name,
-        before.producer_downtime_ms?,
-        after.producer_downtime_ms?,
+        before.write_downtime_ms()?,
+        after.write_downtime_ms()?,
     )
 }
 
@@ -95,9 +110,9 @@ fn read_downtime_rise(incident: &IncidentResult) -> Option<String> {
     if write_downtime_rise(incident).is_some() || incident.summary.has_stopped() {
         return None;
     }
-    let before_ms = incident.summary.consumer_downtime_ms?;
+    let before_ms = incident.summary.read_downtime_ms()?;
     let after = incident.recommendation.as_ref()?.after()?;
-    rise(&incident.name, before_ms, after.consumer_downtime_ms?)
+    rise(&incident.name, before_ms, after.read_downtime_ms()?)
 }
 
 fn rise(name: &str, before_ms: u64, after_ms: u64) -> Option<String> {

@@ -3,6 +3,7 @@
 mod answers;
 mod application;
 mod application_notes;
+mod brief;
 mod changes;
 mod cost;
 mod exit;

@@ -2,14 +2,15 @@
 
 use plimsoll_report::Outcome;
 use plimsoll_report::document::{self, Block, Fact, Item};
-use plimsoll_report::numbers::{counted, outage_ms};
-use plimsoll_report::text::{and_list, join, text_if};
+use plimsoll_report::figures::{DowntimeFigure, LossFigure, Until};
+use plimsoll_report::numbers::{counted, setting_ms};
+use plimsoll_report::text::{and_list, group, join, text_if};
 use plimsoll_run::setting_label;
-use plimsoll_spec::options::Key;
+use plimsoll_spec::options::{Key, METADATA_MAX_AGE};
 
 use super::inputs::Report;
 use super::table::{Row, results_table};
-use crate::audit::catalog::holds_replication;
+use crate::audit::cost::WAITS_FOR_LAG;
 use crate::audit::result::IncidentResult;
 use crate::audit::summary::Status;
 use crate::audit::thresholds::{Failure, FailureKind};
@@ -59,6 +60,7 @@ impl Report<'_> {
         vec![
             results_table("incident", &rows, medium).into(),
             Block::List(self.reason_items()),
+            Block::List(self.bounds()),
             Block::Note(self.lag_note()),
             self.result.changed_timers.note(),
             Block::Note(self.legend(medium)),
@@ -92,32 +94,43 @@ impl Report<'_> {
         join([columns.to_owned(), self.evidence_note(medium)], " ")
     }
 
-    /// Explains the long downtime of the incidents that block replication, and what a limit makes of it.
-    fn lag_note(&self) -> String {
-        let mut names = Vec::new();
-        let mut parts = Vec::new();
+    /// Says what bounds the open figures of the table in production.
+    pub(super) fn bounds(&self) -> Vec<Item> {
+        let mut bounds = Vec::new();
         for IncidentResult { name, summary, .. } in &self.result.incidents {
-            // A hold is too brief to show in the downtime.
-            if let Some(ms) = summary.downtime_after_lag_ms
-                && !holds_replication(name, self.options)
+            let mut limits = Vec::new();
+            if let Some(LossFigure::Open {
+                limit: Some(limit), ..
+            }) = &summary.figures.loss
             {
-                names.push(name);
-                parts.push(format!("{} in {name}", outage_ms(ms)));
+                limits.push(((limit.name.as_str(), limit.ms), "producers"));
+            }
+            if let Some(DowntimeFigure::Open(Until::Refresh { limit_ms })) =
+                summary.figures.read_downtime
+                && !summary.has(FailureKind::Downtime)
+            {
+                limits.push(((METADATA_MAX_AGE, limit_ms), "consumers"));
+            }
+            for ((setting, ms), clients) in group(limits) {
+                let (clients, limit) = (and_list(&clients), setting_ms(ms));
+                let text = format!(
+                    "{name}: {clients} stay with the old leader for up to {limit} ({setting})."
+                );
+                bounds.push(text.into());
             }
         }
-        if names.is_empty() {
-            return String::new();
-        }
-        let lag = format!(
-            "In {}, replication is first blocked on purpose. Writes with acks=all then wait at least until the followers are dropped from the ISR, after replica.lag.time.max.ms.",
-            and_list(&names)
-        );
-        let limit = format!(
-            "--max-downtime counts only the downtime after the brokers fail: {}.",
-            and_list(&parts)
-        );
-        let has_limit = self.result.thresholds.max_downtime_ms.is_some();
-        join([lag, text_if(has_limit, limit)], " ")
+        bounds
+    }
+
+    /// Names the incidents in which writes also waited before the failure that the table is about.
+    fn lag_note(&self) -> String {
+        let incidents = self.result.incidents.iter();
+        let waiting = incidents.filter(|incident| incident.summary.figures.waits_for_lag);
+        let names = Vec::from_iter(waiting.map(|incident| &incident.name));
+        text_if(
+            !names.is_empty(),
+            format!("In {}, {WAITS_FOR_LAG}.", and_list(&names)),
+        )
     }
 
     /// Says where the reports of the runs are, because a terminal has no links to them.
@@ -154,7 +167,7 @@ impl Report<'_> {
             .collect()
     }
 
-    fn reason_item(&self, incident: &IncidentResult) -> Option<Item> {
+    pub(super) fn reason_item(&self, incident: &IncidentResult) -> Option<Item> {
         let summary = &incident.summary;
         // The table says that a run is missing, and there is no other reason.
         if summary.runs == 0 && summary.result == Some(Outcome::Incomplete) {

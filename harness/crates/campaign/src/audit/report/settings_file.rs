@@ -61,7 +61,9 @@ fn split(
     let is_in_file = |change: &Change| match change.scope(setup, facts) {
         Scope::Broker => true,
         Scope::Topic => file.describes_topic(),
-        Scope::Producer | Scope::Feature | Scope::Placement | Scope::Volumes => false,
+        Scope::Producer | Scope::Clients | Scope::Feature | Scope::Placement | Scope::Volumes => {
+            false
+        }
     };
     changes.iter().copied().partition(is_in_file)
 }

@@ -101,11 +101,13 @@ fn cells(incident: &IncidentResult, medium: Medium) -> Vec<Cell> {
     if !has_loss && matches!(summary.status, Status::NotApplicable | Status::Inconclusive) {
         return row![name, status];
     }
-    let lost_time = match summary.lost_ms {
-        None => NOT_MEASURED.to_owned(),
-        Some(0) if !has_loss => "0 s".to_owned(),
-        Some(ms) => after_ms(ms),
-    };
+    let lost_time = summary
+        .loss_figure()
+        .unwrap_or_else(|| match summary.lost_ms {
+            None => NOT_MEASURED.to_owned(),
+            Some(0) if !has_loss => "0 s".to_owned(),
+            Some(ms) => after_ms(ms),
+        });
     let recoveries = SiteRecovery::all(&summary.sites);
     let recoveries = recoveries.iter().map(SiteRecovery::describe);
     let lines = medium.cell_lines(recoveries.chain(summary.failover()));

@@ -1,15 +1,13 @@
 //! The table of summaries that audits and comparisons share.
 
 use plimsoll_report::document::{Cell, Table};
-use plimsoll_report::numbers::{count, outage_ms};
+use plimsoll_report::figures::DowntimeFigure;
+use plimsoll_report::numbers::count;
 
 use crate::audit::summary::{Status, Summary};
-use crate::audit::thresholds::FailureKind;
 use crate::driver::Medium;
 
 const NOT_MEASURED: &str = "-";
-/// Replaces a downtime that only the end of the fault has ended.
-const UNTIL_HEALED: &str = "until healed";
 
 /// One row of the table.
 pub(super) struct Row<'a> {
@@ -86,26 +84,14 @@ pub(super) fn results_table(key: &str, rows: &[Row<'_>], medium: Medium) -> Tabl
 fn cells(row: &Row<'_>, medium: Medium) -> Vec<Cell> {
     let summary = row.summary;
     let number = |value: Option<u64>| value.map_or(NOT_MEASURED.to_owned(), count);
-    let missing = summary.missing.map(|missing| count(missing) + " missing");
-    let lost = missing.unwrap_or_else(|| number(summary.lost));
-    let writes = match summary.sites.down_until_replaced_ms() {
-        Some(_) => "until replaced".to_owned(),
-        None if summary.has(FailureKind::WritesStopped) => UNTIL_HEALED.to_owned(),
-        None => downtime(summary.producer_downtime_ms),
-    };
-    let reads = if summary.has_stopped() {
-        UNTIL_HEALED.to_owned()
-    } else {
-        downtime(summary.consumer_downtime_ms)
-    };
     row![
         &row.name,
         Cell::from(&row.result).alert_if(row.is_failure),
-        Cell::from(lost).alert_if(summary.lost.or(summary.missing) > Some(0)),
+        lost(summary),
         number(summary.duplicated),
         number(summary.reordered),
-        writes,
-        reads,
+        downtime(summary.figures.write_downtime),
+        downtime(summary.figures.read_downtime),
         summary.runs.to_string(),
         evidence(summary, medium),
     ]
@@ -119,6 +105,15 @@ fn evidence(summary: &Summary, medium: Medium) -> Cell {
     cell.unwrap_or_default()
 }
 
-fn downtime(ms: Option<u64>) -> String {
-    ms.map_or(NOT_MEASURED.to_owned(), outage_ms)
+pub(super) fn lost(summary: &Summary) -> Cell {
+    let missing = summary.missing.map(|missing| count(missing) + " missing");
+    let text = missing
+        .or_else(|| summary.loss_figure())
+        .or(summary.lost.map(count));
+    let cell = Cell::from(text.unwrap_or_else(|| NOT_MEASURED.to_owned()));
+    cell.alert_if(summary.lost.or(summary.missing) > Some(0))
+}
+
+pub(super) fn downtime(figure: Option<DowntimeFigure>) -> String {
+    figure.map_or(NOT_MEASURED.to_owned(), |figure| figure.to_string())
 }

@@ -119,9 +119,10 @@ fn an_audit_that_fails_by_downtime_does_not_count_an_accepted_outage() {
     manifest.thresholds.max_downtime_ms = Some(5000);
     let result = audit(&manifest, |key| {
         run(|run| {
-            run.detail.downtime_after_lag_ms = Some(6000);
+            run.totals.reads_unavailable_ms = Some(4000);
+            run.totals.unavailable_ms = Some(6000);
             if key.incident == "site-destroyed" {
-                run.detail.downtime_after_lag_ms = Some(4000);
+                run.totals.unavailable_ms = Some(4000);
                 (run.facts.site_count, run.writes_stalled_ms) = (3, Some(10_000));
                 run.detail.sites.destroyed_sites = vec![LostSite {
                     site: "west".to_owned(),
@@ -135,10 +136,7 @@ fn an_audit_that_fails_by_downtime_does_not_count_an_accepted_outage() {
         "Outage, permitted: 1 of 2 incidents had too much downtime."
     );
     let text = text(&manifest, &result);
-    assert_contains(
-        &text,
-        "6.0 s in forced-election and 4.0 s in site-destroyed",
-    );
+    assert_contains(&text, "6.0 s of downtime exceeds 5.0 s");
     assert_contains(&text, "scenario forced-election");
     assert!(!text.contains("scenario site-destroyed"), "{text}");
 }

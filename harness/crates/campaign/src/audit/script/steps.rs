@@ -113,7 +113,9 @@ impl RecommendedScript {
             _ => Vec::new(),
         });
         let is_dynamic = [MIN_INSYNC, UNCLEAN_ELECTIONS].contains(&name);
-        if scope == Scope::Producer || scope == Scope::Broker && !is_dynamic {
+        if matches!(scope, Scope::Producer | Scope::Clients)
+            || scope == Scope::Broker && !is_dynamic
+        {
             self.manual.push(change);
         }
     }

@@ -6,6 +6,7 @@ use plimsoll_report::text::{and_list, capitalize, join, sentence, text_if};
 
 use super::{FindingGroup, signature, wording};
 use crate::shrink::{describe_cause, describe_fix};
+use crate::soak::manifest::SoakManifest;
 
 impl FindingGroup {
     /// Returns what happened, and what tells it from other findings with the same anomaly.
@@ -83,6 +84,13 @@ impl FindingGroup {
             None if self.is_permitted_loss() => evidence.and_then(|evidence| evidence.loss_fix),
             None => None,
         })
+    }
+
+    /// Does the same, unless the finding is a loss that the soak of `manifest` has invited with its own settings.
+    pub fn fix_in(&self, manifest: &SoakManifest) -> String {
+        let is_invited =
+            manifest.weakens_settings() && self.is_permitted_loss() && self.known_bug().is_none();
+        text_if(!is_invited, self.fix())
     }
 
     /// Returns the system and the client library of the first run, with their versions.

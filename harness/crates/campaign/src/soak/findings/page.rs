@@ -99,7 +99,7 @@ impl Page<'_> {
         let mut document = Document::new(Headline {
             explanation: format!("Signature: {}", finding.signature),
             cause: finding.cause(),
-            fix: finding.fix(),
+            fix: finding.fix_in(self.manifest),
             system: finding.system().to_string(),
             context: "a finding of plimsoll soak".to_owned(),
             ..Headline::new(finding.outcome(), finding.title())

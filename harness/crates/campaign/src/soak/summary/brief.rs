@@ -31,9 +31,7 @@ pub(super) fn not_tried(ledger: &Ledger, manifest: &SoakManifest) -> Vec<String>
     let mut clauses = search::given_up(ledger);
     let unsupported = join(manifest.unsupported_profiles.keys(), ", ");
     if !unsupported.is_empty() {
-        clauses.push(format!(
-            "these kinds of test cannot run here: {unsupported}"
-        ));
+        clauses.push(format!("these profiles cannot run here: {unsupported}"));
     }
     clauses
 }

@@ -31,7 +31,8 @@ impl Summary<'_> {
     pub(super) fn document(&self, medium: Medium) -> Document {
         let ledger = self.ledger;
         let comparison = self.trend();
-        let mut findings = search::findings(ledger, &comparison, self.short_dir(), medium);
+        let mut findings =
+            search::findings(ledger, self.manifest, &comparison, self.short_dir(), medium);
         findings.push(search::unseen(ledger, self.manifest));
         let mut document = Document::new(Headline {
             context: format!("plimsoll soak: {}", self.description()),

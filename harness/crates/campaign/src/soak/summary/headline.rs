@@ -10,9 +10,8 @@ use plimsoll_spec::options::Key;
 use crate::soak::conclusion::{Phase, conclude, outcome};
 use crate::soak::evidence::Known;
 use crate::soak::findings::{FindingGroup, Standing};
-use crate::soak::generate::varies_guarantees;
 use crate::soak::ledger::Ledger;
-use crate::soak::manifest::{SoakManifest, Source};
+use crate::soak::manifest::SoakManifest;
 
 /// The options that the `System` of a headline has words for, and so does not list as settings.
 const NAMED_OPTIONS: [Key; 4] = [Key::System, Key::Simulate, Key::Client, Key::Bug];
@@ -125,8 +124,8 @@ fn permitted_effects(ledger: &Ledger, manifest: &SoakManifest) -> String {
         )),
         _ => None,
     }));
-    let permission = if weakens_settings(manifest) {
-        " under settings that the soak had chosen to permit that"
+    let permission = if manifest.weakens_settings() {
+        ", as the settings and faults that the soak chose for them permit"
     } else if results.contains_key(&Outcome::Permitted(Effect::Loss)) {
         ", which your settings permit. To fail on any loss, add --strict"
     } else {
@@ -143,12 +142,6 @@ fn what_happened(effect: Effect) -> &'static str {
         Effect::Reordering => "had a reordering",
         Effect::Anomaly => "had an anomaly",
     }
-}
-
-/// Returns whether the soak chooses the settings that decide what may be lost. Its losses then say nothing
-/// about the user's.
-fn weakens_settings(manifest: &SoakManifest) -> bool {
-    manifest.source == Source::Generated && varies_guarantees(&manifest.options)
 }
 
 /// Says what a count of violations leaves out.
@@ -179,7 +172,7 @@ fn sample_size(ledger: &Ledger, manifest: &SoakManifest) -> String {
         ),
         (profiles, _) => text_if(
             started < profiles,
-            format!("{started} of {profiles} kinds of test ran"),
+            format!("{started} of {profiles} profiles ran"),
         ),
     }
 }
@@ -240,7 +233,7 @@ fn explain(ledger: &Ledger, manifest: &SoakManifest, outcome: Outcome) -> (Strin
     }
     if outcome == Outcome::Passed {
         let losses = &ledger.permitted_losses;
-        if losses.is_empty() || weakens_settings(manifest) {
+        if losses.is_empty() || manifest.weakens_settings() {
             return Default::default();
         }
         return (losses.cause(), losses.fix());

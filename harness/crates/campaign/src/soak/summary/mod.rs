@@ -18,6 +18,7 @@ use std::path::Path;
 use anyhow::Context;
 use plimsoll_checkers::Conclusion;
 use plimsoll_engine::exit::Exit;
+use plimsoll_report::document::Brief;
 use plimsoll_report::document::Headline;
 use plimsoll_report::{Outcome, Screen, render};
 use plimsoll_spec::options::Format;
@@ -93,8 +94,12 @@ impl Summary<'_> {
             return render::terminal(&self.document(Medium::Terminal), screen);
         }
         let not_tested = self.not_tested(brief::not_tried(self.ledger, self.manifest));
-        let overview = [brief::findings(self.ledger), not_tested];
-        render::one_screen(&overview, &self.headline(), &self.next_steps(), screen)
+        let brief = Brief {
+            overview: vec![brief::findings(self.ledger), not_tested],
+            headline: self.headline(),
+            next_steps: self.next_steps(),
+        };
+        render::one_screen(brief, screen)
     }
 
     /// Replaces each summary file in `dir` atomically.

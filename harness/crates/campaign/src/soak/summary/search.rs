@@ -34,6 +34,7 @@ const SUBJECT_SETTINGS: [&str; 6] = [
 /// Describes each finding of the soak in `dir`, the most severe first.
 pub(crate) fn findings(
     ledger: &Ledger,
+    manifest: &SoakManifest,
     trend: &Trend<'_>,
     dir: &Path,
     medium: Medium,
@@ -46,12 +47,16 @@ pub(crate) fn findings(
         let others = finding.identity.signatures.iter();
         let others = join(others.filter(|other| **other != finding.signature), ", ");
         let others = text_if(!others.is_empty(), format!(" (its runs also had {others})"));
+        let fix = finding.fix_in(manifest);
         blocks.extend([
             Block::Heading(Item::new(finding.outcome().status(), finding.title())),
             Block::Note(format!("{}{others}", finding.name)),
             Block::Paragraph(occurrences(finding, trend.change(&finding.name))),
             Block::Note(finding.sentence()),
-            Block::Paragraph(text_if(shows_fixes, format!("Fix: {}", finding.fix()))),
+            Block::Paragraph(text_if(
+                shows_fixes && !fix.is_empty(),
+                format!("Fix: {fix}"),
+            )),
             Block::Note(finding.replays_note()),
         ]);
         blocks.extend(file_blocks(finding, dir, medium));

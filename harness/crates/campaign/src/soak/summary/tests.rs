@@ -63,7 +63,7 @@ fn the_headline_says_how_many_profiles_ran() {
         headline.title(),
         "Passed: No new bug in 1 run, with 2 faults."
     );
-    assert_eq!(headline.explanation, "1 of 3 kinds of test ran.");
+    assert_eq!(headline.explanation, "1 of 3 profiles ran.");
     assert_eq!(
         ledger.without_runs(&manifest.profiles),
         ["replication", "disk"]
@@ -465,11 +465,11 @@ fn a_soak_that_found_nothing_new_ends_with_a_pass_and_no_fix() {
     let text = summary(&ledger, &manifest).terminal(Format::Human, Screen::PLAIN);
     assert_eq!(
         text,
-        "  - Known, in 1 run: KAFKA-17754. https://issues.apache.org/jira/browse/KAFKA-17754\n\
+        "System:  builtin.\n\n  - Known, in 1 run: KAFKA-17754. https://issues.apache.org/jira/browse/KAFKA-17754\n\
          \n\
          PASSED: No new bug in 3 runs, with 6 faults.\n\
-         It saw 1 known bug. 1 run lost records under settings that the soak had chosen to permit that.\n\
-         System:  builtin.\n\
+         It saw 1 known bug. 1 run lost records, as the settings and faults that the soak chose for them\n\
+         permit.\n\
          Report:  results/x/summary.html\n"
     );
 }

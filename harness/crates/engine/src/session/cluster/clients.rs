@@ -27,6 +27,8 @@ struct Acks {
 struct Delivery {
     next_offset: i64,
     reached_ns: u64,
+    /// When a broker last answered a poll, with or without records.
+    answered_ns: u64,
 }
 
 impl ClientProgress {
@@ -45,6 +47,7 @@ impl ClientProgress {
 
     pub fn delivered(&mut self, partition: i32, next_offset: i64, now_ns: u64) {
         let highest = self.deliveries.entry(partition).or_default();
+        highest.answered_ns = now_ns;
         if next_offset > highest.next_offset {
             highest.next_offset = next_offset;
             highest.reached_ns = now_ns;
@@ -77,6 +80,10 @@ impl ClientProgress {
 
     pub fn last_delivery_ns(&self, partition: i32) -> Option<u64> {
         Some(self.deliveries.get(&partition)?.reached_ns)
+    }
+
+    pub fn last_answer_ns(&self, partition: i32) -> Option<u64> {
+        Some(self.deliveries.get(&partition)?.answered_ns)
     }
 
     /// Iterates over the nodes whose pinned clients `partition` has acknowledged after `since_ns`.

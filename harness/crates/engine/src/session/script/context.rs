@@ -16,6 +16,7 @@ const CHECK_INTERVAL_MS: u64 = 20;
 pub(super) struct StepSettings {
     pub timers: Timers,
     pub client_delay_ms: u64,
+    pub metadata_age_ms: u64,
     pub start_limit_ms: u64,
     pub dependencies: usize,
     /// Whether a caller sends the steps one at a time.

@@ -60,7 +60,7 @@ impl Injections {
                 .map(|fault| fault.planned.id),
         );
         for id in &ids {
-            context.faults.heal(*id, context.out);
+            context.faults.heal(*id, context.now_ns, context.out);
         }
         ids
     }

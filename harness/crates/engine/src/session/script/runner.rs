@@ -48,6 +48,7 @@ impl ScriptRunner {
             settings: StepSettings {
                 timers: script.timers,
                 client_delay_ms: script.client_delay_ms,
+                metadata_age_ms: script.metadata_age_ms,
                 start_limit_ms: script.start_limit_ms,
                 dependencies: script.dependencies,
                 is_open,

@@ -17,6 +17,8 @@ use crate::session::instance_watch::InstanceWatch;
 
 /// How long a broker that serves again may take to report its replicas.
 const TOPIC_LOAD_MS: u64 = 3_000;
+/// How long after an election an error may still make a client refresh its metadata.
+const REFRESH_MS: u64 = 1_000;
 
 /// A `wait` step that has begun.
 #[derive(Debug)]
@@ -95,7 +97,10 @@ impl Waiting {
             }
             return Ok(self.done(wait, None, context));
         };
-        if let Some(reason) = why_ruled_out(wait, lacked_topic_ms, context) {
+        let is_refresh_due = context.settings.metadata_age_ms < timeout_ms;
+        if let Some(reason) =
+            why_ruled_out(wait, lacked_topic_ms, is_refresh_due, &observed, context)
+        {
             return Ok(self.done(wait, Some(Unmet::RuledOut(reason)), context));
         }
         if self.waited_ms(context) - self.progress_ms < timeout_ms {
@@ -196,7 +201,13 @@ impl Waiting {
 /// Returns why an optional `wait` cannot be met, however long it lasts. Waiting on would only add to the
 /// downtime. A step with a timeout of its own may be meant to take that long, and a caller of an open
 /// script may have topics that we know nothing of.
-fn why_ruled_out(wait: &Wait, lacked_topic_ms: u64, context: &StepContext<'_>) -> Option<String> {
+fn why_ruled_out(
+    wait: &Wait,
+    lacked_topic_ms: u64,
+    is_refresh_due: bool,
+    observed: &ConditionContext<'_>,
+    context: &StepContext<'_>,
+) -> Option<String> {
     if !wait.is_optional || wait.timeout.is_some() || context.settings.is_open {
         return None;
     }
@@ -210,6 +221,12 @@ fn why_ruled_out(wait: &Wait, lacked_topic_ms: u64, context: &StepContext<'_>) -
         Condition::NotLeader(_) | Condition::Writes => {
             let key = context.cluster.disabled_partition()?;
             Some(format!("no replica of {key} was running"))
+        }
+        Condition::Consumed if !is_refresh_due => {
+            let node = observed.misleading_leader(observed.since_ns + REFRESH_MS * MS)?;
+            Some(format!(
+                "{node} was replaced, but still answered its clients"
+            ))
         }
         _ => None,
     }

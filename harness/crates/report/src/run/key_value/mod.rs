@@ -29,7 +29,7 @@ pub(super) fn document(context: &Context<'_>, verdict: &StoreVerdict) -> Documen
     let mut facts = Vec::from(metrics::write_outcomes(totals));
     facts.push(metrics::problem_count("lost", totals.lost_acked));
     facts.push(Fact::new("stale reads", measured(totals.stale_reads)));
-    facts.extend(metrics::downtimes(totals));
+    facts.extend(metrics::downtimes(context.figures));
     facts.push(metrics::latency(totals.latency_ms));
     let overview = vec![Block::Metrics(facts), properties::columns(verdict)];
     let mut document = Document::new(headline(context, verdict));

@@ -1,75 +1,36 @@
 //! Says what a crash of a leader could have lost, if writes do not wait for the followers.
 
-use plimsoll_checkers::{FaultEffect, LogVerdict, LossCause, RecordsAtRisk};
-
 use crate::document::Fact;
-use crate::numbers::{NOT_MEASURED, count, elapsed};
+use crate::numbers::count;
 use crate::run::context::Context;
-use crate::text::{and_list, join, text_if};
 
 /// Keeps a run that lost nothing from looking safe.
 pub(super) const NOT_PROTECTED: &str = "These settings can still lose records in a crash.";
 
-/// Returns the row of the table of figures.
-pub(super) fn fact(at_risk: RecordsAtRisk) -> Fact {
-    let worst = match at_risk.worst_at_most {
-        Some(records) => format!("at most {} at the worst", count(records)),
-        None => String::new(),
-    };
-    let typical = at_risk
-        .typical
-        .map_or_else(|| NOT_MEASURED.to_owned(), mean);
-    let meaning = "records not yet replicated, on average".to_owned();
-    Fact::new("at risk", typical).note(join([meaning, worst], "; "))
+/// Returns the row of the table of figures, if the run has measured the records at risk.
+pub(super) fn fact(context: &Context<'_>) -> Option<Fact> {
+    let fact = Fact::new("at risk", figure(context)?);
+    Some(fact.note("records of a leader that no follower had yet"))
 }
 
-/// Explains the records at risk. It is empty if writes wait for the followers.
+/// Says what a crash at another moment would lose. It is empty if that was not measured.
 pub(super) fn describe(context: &Context<'_>) -> String {
-    let Some(at_risk) = context.records_at_risk else {
-        return String::new();
-    };
-    let figures = match (at_risk.typical.map(mean), at_risk.worst_at_most.map(count)) {
-        (Some(typical), Some(worst)) => format!(
-            "At a typical moment of this run, a leader had about {typical} such records, and at the worst one at most {worst}."
-        ),
-        (None, Some(worst)) => format!(
-            "At the worst moment of this run, a leader had at most {worst} of them. The reads were too few to measure a typical one."
-        ),
-        (_, None) => "This run could not measure how many such records a leader had.".to_owned(),
-    };
-    format!(
-        "A leader that crashes loses the records that its followers have not copied yet. {figures} The number grows with the write rate and the replication delay."
-    )
+    figure(context).map_or_else(String::new, |records| {
+        format!("At this rate, a leader has {records} records that no follower has yet, and loses them if it crashes.")
+    })
 }
 
-/// Explains a failover's loss if it followed a crash, and says for how long the test had blocked
-/// replication before that. The loss then says little about a crash at another moment.
-pub(super) fn of_crash(context: &Context<'_>, verdict: &LogVerdict, event: &LossCause) -> String {
-    let faults = context.events.timeline.faults.iter();
-    let faults = Vec::from_iter(faults.filter(|fault| event.faults.contains(&fault.id)));
-    let mut crashes = faults.iter();
-    let Some(crash) = crashes.find(|fault| fault.description.effect == FaultEffect::Crash) else {
-        return String::new();
-    };
-    let hold = faults
-        .iter()
-        .find(|fault| fault.blocks_replication() && fault.from_ns <= crash.from_ns);
-    let Some(hold) = hold else {
-        return text_if(faults.len() == 1, describe(context));
-    };
-    // A fault is recorded only once it is verified, and records can be lost from before that.
-    let measures = &verdict.measures;
-    let lost = measures.lost.iter();
-    let of_hold = lost.filter(|record| measures.causes[record.cause].faults.contains(&hold.id));
-    let start_ns = of_hold
-        .map(|record| record.acked_ns)
-        .fold(hold.from_ns, u64::min);
-    let held = format!(
-        "To make the crash hit such records, the test blocked the replication of {} for {} before it. That time decided the size of this loss.",
-        and_list(&hold.targets),
-        elapsed(start_ns, crash.from_ns)
-    );
-    join([describe(context), held], " ")
+/// Returns the number at a typical moment without a fault, or else the bound for the worst moment.
+fn figure(context: &Context<'_>) -> Option<String> {
+    let at_risk = context.records_at_risk?;
+    if let Some(typical) = at_risk.typical {
+        return Some(format!("about {}", mean(typical)));
+    }
+    // The bound includes the faults, so after a loss it would only count the lost records again.
+    if context.verdict.totals().lost_acked != Some(0) {
+        return None;
+    }
+    Some(format!("at most {}", count(at_risk.worst_at_most?)))
 }
 
 /// Formats a mean that is above zero, with no more digits than an estimate deserves.

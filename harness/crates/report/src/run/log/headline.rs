@@ -9,6 +9,7 @@ use plimsoll_checkers::{
 
 use super::{at_risk, changes, loss_cause, other_topics};
 use crate::document::Headline;
+use crate::figures::{DowntimeFigure, LossFigure};
 use crate::numbers::{count, counted, duration_ms, outage_ms};
 use crate::outcome::{Effect, Outcome};
 use crate::run::context::Context;
@@ -16,9 +17,6 @@ use crate::run::headline::{forbidden, main_anomaly, responsibility, what_happene
 use crate::run::inconclusive;
 use crate::text::{and_list, join, text_if, was_or_were};
 
-/// A reader who has to approve a change could take "permitted" for "approved".
-const PERMITTED_LOSS: &str = "The producers had been told that the lost records were stored. \
-    \"Permitted\" does not mean harmless. It means that the loss is a known risk, and not a bug.";
 const PROBE_NOT_CHECKED: &str = "The watch could not check whether the probe topic lost records.";
 
 pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
@@ -126,15 +124,11 @@ fn beside_other_topics(context: &Context<'_>, verdict: &LogVerdict) -> Headline 
 fn without_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
     let measures = &verdict.measures;
     if measures.lost_acked > 0 {
-        let extent = loss_cause::extent(context, verdict);
-        return Headline {
-            explanation: join([PERMITTED_LOSS, extent.as_str()], " "),
-            ..loss(
-                context,
-                verdict,
-                "The settings do not protect against this.",
-            )
-        };
+        return loss(
+            context,
+            verdict,
+            "The settings do not protect against this.",
+        );
     }
     if measures.missing_unacknowledged > 0 {
         return Headline {
@@ -142,30 +136,34 @@ fn without_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
             ..Headline::new(context.outcome, no_loss(context, verdict))
         };
     }
-    let downtime = downtime_of_pass(context, verdict);
     let sentences = [
         describe_anomaly(context, verdict),
         no_loss(context, verdict),
         text_if(context.records_at_risk.is_some(), at_risk::NOT_PROTECTED),
-        downtime.clone(),
-    ];
-    let explanation = [
-        at_risk::describe(context),
-        text_if(!downtime.is_empty(), "Downtime alone does not fail a run."),
+        downtime_of_pass(context),
     ];
     Headline {
-        explanation: join(explanation, " "),
+        explanation: at_risk::describe(context),
         ..Headline::new(context.outcome, join(sentences, " "))
     }
 }
 
 /// States the write downtime of a run that passed. A cluster can avoid a loss by refusing writes.
-fn downtime_of_pass(context: &Context<'_>, verdict: &LogVerdict) -> String {
-    let is_shown = context.outcome == Outcome::Passed && context.losses.writes_measurable;
-    match verdict.totals.unavailable_ms {
-        Some(ms @ 1..) if is_shown => {
+fn downtime_of_pass(context: &Context<'_>) -> String {
+    if context.outcome != Outcome::Passed || !context.losses.writes_measurable {
+        return String::new();
+    }
+    match context.figures.write_downtime {
+        Some(DowntimeFigure::Measured { ms: ms @ 1.. }) => {
             format!("Write downtime{} was {}.", scope(context), outage_ms(ms))
         }
+        Some(DowntimeFigure::Staged { ms: ms @ 1.. }) => {
+            format!(
+                "These random faults stopped writes for {} in all.",
+                outage_ms(ms)
+            )
+        }
+        Some(open @ DowntimeFigure::Open(_)) => format!("Writes stopped {open}."),
         _ => String::new(),
     }
 }
@@ -196,26 +194,33 @@ fn loss(context: &Context<'_>, verdict: &LogVerdict, comment: &str) -> Headline 
     let lost = count(measures.lost_acked);
     let verb = was_or_were(measures.lost_acked);
     let highlight = format!("{lost} of {}", count(measures.acked));
-    let span = span_ms(verdict).map(|ms| format!(" ({} of writes)", duration_ms(ms as f64)));
-    let span = span.unwrap_or_default();
+    let size = context.figures.loss.as_ref().map(size).unwrap_or_default();
     let scope = scope(context);
-    let lost = format!("{highlight} acknowledged records {verb} lost{scope}{span}.");
+    let lost = format!("{highlight} acknowledged records {verb} lost{scope}{size}.");
     let text = join([lost.as_str(), comment], " ");
     Headline {
         highlight,
+        explanation: loss_cause::extent(context),
         ..Headline::new(context.outcome, text)
     }
 }
 
-/// Returns the length of the time in which the lost records were acknowledged, unless one of them waited
-/// that long. A leader that resumes after a pause acknowledges its waiting requests at once, and that
-/// moment says nothing about when they were written.
-fn span_ms(verdict: &LogVerdict) -> Option<u64> {
-    let lost = verdict.measures.lost.iter();
-    let waits_ns = lost.map(|record| record.acked_ns.saturating_sub(record.missing.sent_ns));
-    // The span is rounded up too.
-    let longest_wait_ms = waits_ns.max()? / 1_000_000 + 1;
-    verdict.totals.lost_ms.filter(|ms| *ms > longest_wait_ms)
+/// Returns the end of a sentence that counts lost records, which says what that number stands for.
+fn size(loss: &LossFigure) -> String {
+    match loss {
+        LossFigure::Measured { ms: None, .. } => String::new(),
+        LossFigure::Measured { ms: Some(ms), .. } => {
+            format!(" ({} of writes)", duration_ms(*ms as f64))
+        }
+        LossFigure::Staged { exposure } => {
+            let clause = exposure.clause();
+            text_if(!clause.is_empty(), format!(": {clause}"))
+        }
+        LossFigure::Open { records_per_s, .. } => format!(
+            ": every write to the old leader until the fault was healed, {} records/s",
+            count(*records_per_s)
+        ),
+    }
 }
 
 /// Leads with the node that stayed down, and adds what the remaining replicas show.

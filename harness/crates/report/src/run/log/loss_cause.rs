@@ -4,8 +4,9 @@ use plimsoll_checkers::guarantees::{Acks, Guarantees, Replication, Settings};
 use plimsoll_checkers::{Anomaly, CauseKind, LogVerdict, LossCause, Permitted};
 
 use super::at_risk;
+use crate::figures::{Exposure, LossFigure};
 use crate::losses::loss_events;
-use crate::numbers::counted;
+use crate::numbers::{counted, setting_ms};
 use crate::outcome::{Effect, Outcome};
 use crate::run::cause;
 use crate::run::context::Context;
@@ -37,6 +38,16 @@ pub(super) fn describe(context: &Context<'_>, verdict: &LogVerdict) -> String {
         }
         _ => against_settings(context, event),
     };
+    if let Some(LossFigure::Open {
+        limit: Some(limit), ..
+    }) = &context.figures.loss
+        && event.permitted == Permitted::Yes
+    {
+        return format!(
+            "{why} The producers kept writing to a leader that had been replaced, because without an error they look for a new one only after {}.",
+            limit.name
+        );
+    }
     let example = match events.len() {
         1 => "In this run:".to_owned(),
         _ => format!("Example ({}):", counted(records, "record")),
@@ -44,25 +55,23 @@ pub(super) fn describe(context: &Context<'_>, verdict: &LogVerdict) -> String {
     join([&why, &example, &event.evidence], " ")
 }
 
-/// Says what decides the size of the main loss, if the figure of this run does not carry over to another.
-pub(super) fn extent(context: &Context<'_>, verdict: &LogVerdict) -> String {
-    let events = loss_events(&verdict.measures);
-    let Some(&(event, _)) = events.first() else {
-        return String::new();
-    };
-    match event.kind {
-        CauseKind::LeaderChange => at_risk::of_crash(context, verdict, event),
-        CauseKind::PowerLoss => {
-            let in_simulator = text_if(
-                context.meta.setup().is_simulated,
-                " The simulator has no such limit, so a long run overstates the loss.",
-            );
-            format!(
-                "By default, Linux writes data to disk after about 30 s, so a real power loss can erase about 30 s of writes. This run did not measure that.{in_simulator}"
-            )
+/// Says how large the same loss is in production, unless the system has decided its size in this run too.
+pub(super) fn extent(context: &Context<'_>) -> String {
+    match &context.figures.loss {
+        Some(LossFigure::Open { limit: Some(limit), .. }) => format!(
+            "Such a loss can last for up to {} ({}), and the producers see no error.",
+            setting_ms(limit.ms),
+            limit.name
+        ),
+        Some(LossFigure::Open { limit: None, .. }) => {
+            "Such a loss lasts for as long as the fault, and the producers see no error.".to_owned()
         }
-        CauseKind::UncleanElection => {
-            "The loss grows with the time for which the other brokers are behind, so it can be far larger than in this run.".to_owned()
+        Some(LossFigure::Staged { exposure: Exposure::Unreplicated }) => join(
+            ["Replication was blocked just before the crash, so that there were such records.".to_owned(), at_risk::describe(context)],
+            " ",
+        ),
+        Some(LossFigure::Staged { exposure: Exposure::Unsynced }) => {
+            "Linux writes data to disk after about 30 s by default, so a power loss can erase 30 s of writes.".to_owned()
         }
         _ => String::new(),
     }

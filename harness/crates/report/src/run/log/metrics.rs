@@ -5,6 +5,7 @@ use plimsoll_checkers::{Anomaly, Downtime, LogVerdict, Measures};
 
 use super::at_risk;
 use crate::document::{Block, Fact};
+use crate::figures::DowntimeFigure;
 use crate::numbers::{count, counted, measured, share};
 use crate::run::context::Context;
 use crate::run::metrics::{downtimes, if_nonzero, latency, problem_count, write_outcomes};
@@ -33,7 +34,7 @@ pub(super) fn metrics(context: &Context<'_>, verdict: &LogVerdict) -> Vec<Fact> 
     let lost = problem_count("lost", totals.lost_acked)
         .note(join([loss_note, status(Anomaly::LostWrite)], "; "));
     let mut facts = vec![attempted, acked, failed, indeterminate, lost];
-    facts.extend(context.records_at_risk.map(at_risk::fact));
+    facts.extend(at_risk::fact(context));
     facts.extend(unusual_counts(measures).into_iter().flatten());
     facts.push(problem_count("duplicated", totals.duplicates).note(status(Anomaly::Duplicate)));
     if measures.reordered.is_some() {
@@ -43,9 +44,14 @@ pub(super) fn metrics(context: &Context<'_>, verdict: &LogVerdict) -> Vec<Fact> 
     }
     // A proxy records no reads, and cannot tell an outage from a client that pauses.
     if !measures.is_from_proxy {
-        let [writes, reads] = downtimes(totals);
-        facts.push(writes.note(write_downtime_note(verdict)));
-        facts.push(reads.note(worst_partition(&measures.unavailable.reads)));
+        let notes = [
+            write_downtime_note(context, verdict),
+            worst_partition(context.figures.read_downtime, &measures.unavailable.reads),
+        ];
+        for (fact, note) in downtimes(context.figures).into_iter().zip(notes) {
+            let note = join([&fact.note, &note], "; ");
+            facts.push(fact.note(note));
+        }
     }
     let shrinks = format!(
         "replicas fell out of sync {}",
@@ -93,7 +99,7 @@ fn unusual_counts(measures: &Measures) -> [Option<Fact>; 4] {
     ]
 }
 
-fn write_downtime_note(verdict: &LogVerdict) -> String {
+fn write_downtime_note(context: &Context<'_>, verdict: &LogVerdict) -> String {
     let measures = &verdict.measures;
     if measures.unacknowledged > 0 {
         return "not measurable with acks=0".to_owned();
@@ -101,14 +107,20 @@ fn write_downtime_note(verdict: &LogVerdict) -> String {
     // A leader seems to work while it acknowledges records that are later lost.
     let hides_loss = measures.lost_acked > 0 && verdict.totals.unavailable_ms.is_some();
     let caveat = text_if(hides_loss, "writes that were later lost count as uptime");
-    join(
-        [worst_partition(&measures.unavailable.writes), caveat],
-        "; ",
-    )
+    let figures = context.figures;
+    let worst = worst_partition(figures.write_downtime, &measures.unavailable.writes);
+    let lag = text_if(
+        figures.waits_for_lag,
+        "writes also waited while the followers lagged",
+    );
+    join([worst, lag, caveat], "; ")
 }
 
 /// Names the partition whose outages add up to the downtime, if any had one.
-fn worst_partition(downtime: &Downtime) -> String {
+fn worst_partition(figure: Option<DowntimeFigure>, downtime: &Downtime) -> String {
+    if figure.and_then(DowntimeFigure::ms) != Some(downtime.worst_ms) {
+        return String::new();
+    }
     let worst = downtime.worst.as_ref().map(|key| {
         let outages = downtime.outages_ms.get(key).map_or(1, Vec::len) as u64;
         format!(

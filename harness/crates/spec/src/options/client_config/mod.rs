@@ -25,7 +25,8 @@ pub struct ClientConfig {
     pub(super) settings: BTreeMap<String, String>,
     /// Names of the settings that the harness decides itself. Their values are discarded.
     pub(super) ignored: Vec<String>,
-    pub(crate) is_from_file: bool,
+    /// Whether the settings are in a `.properties` file.
+    pub is_from_file: bool,
     /// The pairs as they were given, or the path of the file.
     source: String,
 }

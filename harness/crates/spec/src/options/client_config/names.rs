@@ -88,7 +88,7 @@ pub fn known(client: &ClientChoice) -> impl Iterator<Item = &'static str> {
             LIBRDKAFKA_CONSUMER,
             CANCEL_AFTER,
         ],
-        None => &[],
+        None => &["delivery.timeout.ms metadata.max.age.ms"],
     };
     let shared = [EVERY_CLIENT]
         .into_iter()

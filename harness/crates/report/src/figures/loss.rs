@@ -1,0 +1,201 @@
+//! Decides what ended the loss of a run, and words the result.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use plimsoll_checkers::history::ChangedTimer;
+use plimsoll_checkers::{CauseKind, FaultEffect, LogVerdict, LossCause, LostRecord, Permitted};
+use serde::{Deserialize, Serialize};
+
+use super::script::{Heal, MS, Script, StagedLag};
+use crate::numbers::count;
+
+const SECOND: u64 = 1_000 * MS;
+/// Records arrive at random. A pause of this many mean gaps happens by chance once in 20,000 times.
+const PAUSE_GAPS: u64 = 10;
+/// Fewer records show no rate.
+const OPEN_RECORDS_MIN: usize = 3;
+
+/// How many acknowledged records were lost. The variants are ordered from the least to the most severe.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "kebab-case")]
+pub enum LossFigure {
+    /// The system ended the loss, or there was none.
+    Measured {
+        /// The number of records.
+        records: u64,
+        /// The length of the time in which they were acknowledged, if that is known.
+        ms: Option<u64>,
+    },
+    /// The steps before the failure decided how many records there were to lose.
+    Staged {
+        /// The records that such a failure loses.
+        exposure: Exposure,
+    },
+    /// Records were being lost until the harness healed the fault.
+    Open {
+        /// The rate of the loss, which is that of the writes to the affected partitions.
+        records_per_s: u64,
+        /// The producer's setting that ends the loss in production, if one does.
+        limit: Option<ChangedTimer>,
+    },
+}
+
+/// The records that a failure loses. The variants are ordered from the fewest to the most.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Exposure {
+    /// Those that the schedule of random faults happened to expose.
+    RandomFaults,
+    /// Those that the followers have not copied yet, although they are in sync.
+    Unreplicated,
+    /// Those that were written while the followers were behind.
+    WhileLagging,
+    /// Those that have not been written to disk yet.
+    Unsynced,
+    /// All that a partition had.
+    Stored,
+}
+
+impl Exposure {
+    /// Says which records were lost, after a sentence that has counted them. It may be empty.
+    pub(crate) fn clause(self) -> &'static str {
+        match self {
+            Self::RandomFaults => "",
+            Self::Unreplicated => "all that the followers had not copied yet",
+            Self::WhileLagging => "all that were written while the followers lagged",
+            Self::Unsynced => "all that were not yet on disk",
+            Self::Stored => "all that the affected partitions had stored",
+        }
+    }
+}
+
+/// Formats the figure for a table, as in "12", "all not yet on disk" or "160/s until healed".
+impl fmt::Display for LossFigure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Measured { records, .. } => f.write_str(&count(*records)),
+            Self::Staged { exposure } => f.write_str(match exposure {
+                Exposure::RandomFaults => "some",
+                Exposure::Unreplicated => "all not yet copied",
+                Exposure::WhileLagging => "all while followers lag",
+                Exposure::Unsynced => "all not yet on disk",
+                Exposure::Stored => "all that was stored",
+            }),
+            Self::Open { records_per_s, .. } => {
+                write!(f, "{}/s until healed", count(*records_per_s))
+            }
+        }
+    }
+}
+
+pub(super) fn of_log(verdict: &LogVerdict, script: &Script<'_>) -> LossFigure {
+    let measures = &verdict.measures;
+    if script.is_random && measures.lost_acked > 0 {
+        let exposure = Exposure::RandomFaults;
+        return LossFigure::Staged { exposure };
+    }
+    if let Some(open) = open_loss(verdict, script) {
+        return open;
+    }
+    let exposures = measures.lost.iter().filter_map(|record| {
+        let cause = &measures.causes[record.cause];
+        // What a bug loses follows no rule. `--strict` forbids what the settings permit, too.
+        let has_rule = cause.permitted == Permitted::Yes
+            || verdict.guarantees.strict && !cause.kind.is_unknown();
+        has_rule.then(|| exposure(record, cause, script))?
+    });
+    match exposures.max() {
+        Some(exposure) if !script.timeline.faults.is_empty() => LossFigure::Staged { exposure },
+        _ => LossFigure::Measured {
+            records: measures.lost_acked,
+            ms: span_ms(verdict),
+        },
+    }
+}
+
+/// Returns the length of the time in which the lost records were acknowledged, unless one of them waited
+/// that long. A leader that resumes after a pause acknowledges its waiting requests at once, and that
+/// moment says nothing about when they were written.
+fn span_ms(verdict: &LogVerdict) -> Option<u64> {
+    let lost = verdict.measures.lost.iter();
+    let waits_ns = lost.map(|record| record.acked_ns.saturating_sub(record.missing.sent_ns));
+    // The span is rounded up too.
+    let longest_wait_ms = waits_ns.max().map(|ns| ns / MS + 1);
+    let span_ms = verdict.totals.lost_ms;
+    span_ms.filter(|ms| Some(*ms) > longest_wait_ms)
+}
+
+/// Returns the figure of the partitions that were still losing records when a network fault was healed.
+fn open_loss(verdict: &LogVerdict, script: &Script<'_>) -> Option<LossFigure> {
+    let mut acks_ns: BTreeMap<(&str, usize), Vec<u64>> = BTreeMap::new();
+    for record in &verdict.measures.lost {
+        let loss = (record.key.as_str(), record.cause);
+        acks_ns.entry(loss).or_default().push(record.acked_ns);
+    }
+    let mut rates: BTreeMap<&str, f64> = BTreeMap::new();
+    let mut is_bounded = true;
+    for ((key, cause), times_ns) in acks_ns {
+        let faults = &verdict.measures.causes[cause].faults;
+        for heal in script
+            .heals
+            .iter()
+            .filter(|heal| faults.contains(&heal.fault.id))
+        {
+            if let Some(rate) = rate_until(heal, &times_ns) {
+                rates.insert(key, rate);
+                is_bounded &= script.had_misleading_leader(key, heal);
+            }
+        }
+    }
+    if rates.is_empty() {
+        return None;
+    }
+    let header = script.header.filter(|_| is_bounded);
+    Some(LossFigure::Open {
+        records_per_s: (rates.values().sum::<f64>().round() as u64).max(1),
+        limit: header.and_then(|header| header.producer_metadata_age.clone()),
+    })
+}
+
+/// Returns the rate of the sorted acknowledgments in records per second, if they went on until `heal`.
+fn rate_until(heal: &Heal<'_>, acks_ns: &[u64]) -> Option<f64> {
+    // A node that a fault has stopped acknowledges nothing.
+    if !matches!(
+        heal.fault.description.effect,
+        FaultEffect::Partition | FaultEffect::Impair
+    ) {
+        return None;
+    }
+    let before = &acks_ns[..acks_ns.partition_point(|ns| *ns <= heal.time_ns)];
+    if before.len() < OPEN_RECORDS_MIN {
+        return None;
+    }
+    let (first_ns, last_ns) = (before.first()?, before.last()?);
+    let gap_ns = ((last_ns - first_ns) / (before.len() as u64 - 1)).max(1);
+    let has_paused = heal.time_ns - last_ns > PAUSE_GAPS * gap_ns;
+    (!has_paused).then(|| SECOND as f64 / gap_ns as f64)
+}
+
+/// Returns the records that `record` is one of, if the steps decided how many of those there were.
+fn exposure(record: &LostRecord, cause: &LossCause, script: &Script<'_>) -> Option<Exposure> {
+    if let Some(lag) = script.lag_at(record.acked_ns) {
+        return Some(if has_shrunk_isr(&record.key, lag, script) {
+            Exposure::WhileLagging
+        } else {
+            Exposure::Unreplicated
+        });
+    }
+    match cause.kind {
+        CauseKind::LeaderChange => None,
+        CauseKind::UncleanElection => Some(Exposure::WhileLagging),
+        CauseKind::PowerLoss => Some(Exposure::Unsynced),
+        _ => (record.offset == Some(0)).then_some(Exposure::Stored),
+    }
+}
+
+fn has_shrunk_isr(key: &str, lag: &StagedLag, script: &Script<'_>) -> bool {
+    let partition = script.timeline.leaders.partitions.get(key);
+    let size = |time_ns: &u64| Some(partition?.at(*time_ns)?.isr.len());
+    size(lag.span_ns.end()) < size(lag.span_ns.start())
+}

@@ -1,0 +1,162 @@
+//! A figure says what ended it, and a result fits one screen.
+
+use serde_json::{Value, json};
+
+use crate::binary::stdout_json;
+use crate::sandbox::Sandbox;
+
+const SIMULATED: &str = "--simulate --seed 1 --rate 100";
+/// The height of a small terminal.
+const SCREEN_LINES: usize = 28;
+
+fn verdict(sandbox: &Sandbox, scenario: &str) -> Value {
+    stdout_json(&sandbox.run(&format!("scenario {scenario} {SIMULATED} --format json")))
+}
+
+fn figures(scenario: &str) -> Value {
+    verdict(&Sandbox::new(), scenario)["figures"].take()
+}
+
+/// Returns the verdict of a run in which a leader is cut off from the other nodes for so many `seconds`.
+fn cut_for(seconds: u64, options: &str) -> Value {
+    let sandbox = Sandbox::new();
+    let scenario = format!(
+        "title = 'A cut'
+        steps = [
+          {{ wait = 'acknowledged', count = 20 }},
+          {{ inject = 'partition', target = 'leader', shape = 'isolate-one' }},
+          {{ sleep = '{seconds}s' }},
+          {{ heal = 'all' }},
+          {{ wait = 'isr-full' }},
+          {{ wait = 'writes' }},
+        ]
+        [test]
+        client-placement = 'everywhere'
+        partitions = 1"
+    );
+    std::fs::write(sandbox.path().join("cut.toml"), scenario).unwrap();
+    verdict(&sandbox, &format!("cut.toml {options}"))
+}
+
+#[test]
+fn an_isolated_leader_loses_writes_at_the_same_rate_for_as_long_as_the_cut_lasts() {
+    for seconds in [10, 20] {
+        let verdict = cut_for(seconds, "--acks 1");
+        let loss = &verdict["figures"]["loss"];
+        assert_eq!(loss["kind"], "open", "{loss}");
+        let limit = json!({"name": "metadata.max.age.ms", "ms": 300_000});
+        assert_eq!(loss["limit"], limit);
+        let rate = loss["records_per_s"].as_u64().unwrap();
+        let lost = verdict["lost_acked"].as_u64().unwrap();
+        assert!((50..80).contains(&rate), "{loss}");
+        assert!(lost.abs_diff(rate * seconds) < rate, "{lost}: {loss}");
+    }
+}
+
+#[test]
+fn a_producer_that_refreshes_its_metadata_ends_the_loss_itself() {
+    let options = "--acks 1 --client-config metadata.max.age.ms=2000";
+    let [short, long] = [10, 20].map(|seconds| cut_for(seconds, options)["figures"].take());
+    assert_eq!(short["loss"]["kind"], "measured", "{short}");
+    assert_eq!(short["read_downtime"]["kind"], "measured", "{short}");
+    assert_eq!(short["loss"], long["loss"]);
+}
+
+#[test]
+fn a_client_that_cannot_reach_the_new_leader_has_no_limit() {
+    let loss = cut_for(10, "--acks 1 --set client-placement=pinned")["figures"]["loss"].take();
+    assert_eq!(loss["kind"], "open", "{loss}");
+    assert!(loss["limit"].is_null(), "{loss}");
+}
+
+#[test]
+fn an_outage_is_measured_only_if_it_ends_before_the_heal() {
+    let [short, long] = [3, 10].map(|seconds| cut_for(seconds, "--acks all")["figures"].take());
+    assert_eq!(short["write_downtime"]["kind"], "open", "{short}");
+    // The producer waits for its request timeout, which is 5 s on the built-in broker.
+    let ms = long["write_downtime"]["ms"].as_u64().unwrap();
+    assert!((5000..6500).contains(&ms), "{long}");
+    let refresh = json!({"kind": "open", "until": "refresh", "limit_ms": 300_000});
+    assert_eq!(long["read_downtime"], refresh);
+}
+
+#[test]
+fn an_outage_is_measured_although_the_heal_follows_its_end_at_once() {
+    let sandbox = Sandbox::new();
+    let scenario = "title = 'A crash'
+        steps = [
+          { wait = 'acknowledged', count = 20 },
+          { inject = 'kill', target = 'leader' },
+          { wait = 'writes' },
+          { heal = 'all' },
+        ]";
+    std::fs::write(sandbox.path().join("crash.toml"), scenario).unwrap();
+    let figures = verdict(&sandbox, "crash.toml --partitions 1")["figures"].take();
+    assert_eq!(figures["write_downtime"]["kind"], "measured", "{figures}");
+}
+
+#[test]
+fn a_loss_that_the_steps_have_sized_names_its_records() {
+    for (scenario, exposure) in [
+        ("broker-crash --acks 1", "unreplicated"),
+        ("forced-election --min-insync 1", "while-lagging"),
+        ("power-outage", "unsynced"),
+        ("disk-replacement --replication-factor 1", "stored"),
+    ] {
+        let expected = json!({"kind": "staged", "exposure": exposure});
+        assert_eq!(figures(scenario)["loss"], expected, "{scenario}");
+    }
+}
+
+#[test]
+fn downtime_leaves_out_a_staged_lag() {
+    let verdict = verdict(&Sandbox::new(), "forced-election");
+    let figures = &verdict["figures"];
+    assert_eq!(figures["waits_for_lag"], true);
+    let ms = figures["write_downtime"]["ms"].as_u64().unwrap();
+    // The scenario sleeps for 3 s after the ISR has shrunk.
+    assert!(
+        Some(ms + 3000) < verdict["unavailable_ms"].as_u64(),
+        "{figures}"
+    );
+}
+
+#[test]
+fn random_faults_predict_nothing() {
+    let (_, verdict) = Sandbox::new().verdict(&format!("{SIMULATED} --acks 1"));
+    for figure in ["loss", "write_downtime", "read_downtime"] {
+        assert_eq!(verdict["figures"][figure]["kind"], "staged", "{figure}");
+    }
+}
+
+#[test]
+fn shorter_client_timers_meet_a_limit_on_downtime() {
+    let line =
+        format!("audit --incident isolated-leader --max-downtime 4500ms {SIMULATED} --format json");
+    let audit = stdout_json(&Sandbox::new().run(&line));
+    let recommendation = &audit["incidents"][0]["recommendation"];
+    assert_eq!(recommendation["verified"], true, "{recommendation:#}");
+    let expected = json!({"request.timeout.ms": "1125", "metadata.max.age.ms": "1125"});
+    assert_eq!(recommendation["changes"], expected);
+}
+
+#[test]
+fn a_result_fits_one_screen_and_ends_with_its_fix() {
+    for command in [
+        "test --acks 1",
+        "scenario isolated-leader --acks 1",
+        "audit --min-insync 1",
+        "compare",
+    ] {
+        let sandbox = Sandbox::new();
+        let mut run = sandbox.command(&format!("{command} {SIMULATED}"));
+        let output = run.env("COLUMNS", "100").output().unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        assert!(text.lines().count() <= SCREEN_LINES, "{text}");
+        let (_, ending) = text.split_once("\nLOSS, PERMITTED: ").expect(&text);
+        assert!(
+            ending.contains("\nFix: ") && !ending.contains('│'),
+            "{text}"
+        );
+    }
+}
