@@ -6,6 +6,7 @@ use crate::binary::stdout_json;
 use crate::sandbox::Sandbox;
 
 const SIMULATED: &str = "--simulate --seed 1 --rate 100";
+const CUT: &str = "{ inject = 'partition', target = 'A', shape = 'isolate-one' }";
 /// The height of a small terminal.
 const SCREEN_LINES: usize = 28;
 
@@ -17,15 +18,15 @@ fn figures(scenario: &str) -> Value {
     verdict(&Sandbox::new(), scenario)["figures"].take()
 }
 
-/// Returns the verdict of a run in which a leader is cut off from the other nodes for so many `seconds`.
-fn cut_for(seconds: u64, options: &str) -> Value {
+/// Returns the verdict of a scenario with these `steps`, in which `A` leads the only partition at first.
+fn with_steps(steps: &str, options: &str) -> Value {
     let sandbox = Sandbox::new();
     let scenario = format!(
-        "title = 'A cut'
+        "title = 'A test'
         steps = [
           {{ wait = 'acknowledged', count = 20 }},
-          {{ inject = 'partition', target = 'leader', shape = 'isolate-one' }},
-          {{ sleep = '{seconds}s' }},
+          {{ assign = {{ A = 'leader', B = 'follower-1' }} }},
+          {steps},
           {{ heal = 'all' }},
           {{ wait = 'isr-full' }},
           {{ wait = 'writes' }},
@@ -34,8 +35,13 @@ fn cut_for(seconds: u64, options: &str) -> Value {
         client-placement = 'everywhere'
         partitions = 1"
     );
-    std::fs::write(sandbox.path().join("cut.toml"), scenario).unwrap();
-    verdict(&sandbox, &format!("cut.toml {options}"))
+    std::fs::write(sandbox.path().join("steps.toml"), scenario).unwrap();
+    verdict(&sandbox, &format!("steps.toml {options}"))
+}
+
+/// Returns the verdict of a run in which a leader is cut off from the other nodes for so many `seconds`.
+fn cut_for(seconds: u64, options: &str) -> Value {
+    with_steps(&format!("{CUT}, {{ sleep = '{seconds}s' }}"), options)
 }
 
 #[test]
@@ -82,17 +88,73 @@ fn an_outage_is_measured_only_if_it_ends_before_the_heal() {
 
 #[test]
 fn an_outage_is_measured_although_the_heal_follows_its_end_at_once() {
-    let sandbox = Sandbox::new();
-    let scenario = "title = 'A crash'
-        steps = [
-          { wait = 'acknowledged', count = 20 },
-          { inject = 'kill', target = 'leader' },
-          { wait = 'writes' },
-          { heal = 'all' },
-        ]";
-    std::fs::write(sandbox.path().join("crash.toml"), scenario).unwrap();
-    let figures = verdict(&sandbox, "crash.toml --partitions 1")["figures"].take();
+    let steps = "{ inject = 'kill', target = 'A' }, { wait = 'writes' }";
+    let figures = with_steps(steps, "")["figures"].take();
     assert_eq!(figures["write_downtime"]["kind"], "measured", "{figures}");
+}
+
+#[test]
+fn an_outage_is_open_although_its_end_follows_the_heal_at_once() {
+    let steps = "{ inject = 'pause', target = 'all' }, { sleep = '20s' }";
+    for seed in 1..=5 {
+        let figures = with_steps(steps, &format!("--set seed={seed}"))["figures"].take();
+        assert_eq!(figures["write_downtime"]["kind"], "open", "{figures}");
+        assert_eq!(figures["read_downtime"]["kind"], "open", "{figures}");
+    }
+}
+
+#[test]
+fn a_loss_that_a_step_ends_by_killing_the_leader_is_open() {
+    let steps = format!(
+        "{CUT}, {{ sleep = '10s' }}, {{ inject = 'kill', target = 'A' }}, {{ sleep = '8s' }}"
+    );
+    let loss = with_steps(&steps, "--acks 1")["figures"]["loss"].take();
+    assert_eq!(loss["kind"], "open", "{loss}");
+    assert_eq!(loss["limit"]["name"], "metadata.max.age.ms", "{loss}");
+}
+
+#[test]
+fn consumers_get_nothing_while_their_leader_loses_records() {
+    let options = "--acks 1 --client-config metadata.max.age.ms=8000";
+    let figures = cut_for(20, options)["figures"].take();
+    let lost_ms = figures["loss"]["ms"].as_u64().unwrap();
+    let unread_ms = figures["read_downtime"]["ms"].as_u64().unwrap();
+    assert!(lost_ms > 2000 && unread_ms + 100 >= lost_ms, "{figures}");
+}
+
+#[test]
+fn a_refresh_that_falls_within_a_shorter_fault_is_luck() {
+    let steps = format!("{{ sleep = '17s' }}, {CUT}, {{ sleep = '10s' }}");
+    let verdict = with_steps(&steps, "--client-config metadata.max.age.ms=20000");
+    let refresh = json!({"kind": "open", "until": "refresh", "limit_ms": 20_000});
+    assert_eq!(verdict["figures"]["read_downtime"], refresh);
+}
+
+#[test]
+fn consumers_stay_with_a_leader_that_stepped_down_until_they_refresh() {
+    let reads = cut_for(10, "--mode raft")["figures"]["read_downtime"].take();
+    assert_eq!(reads["until"], "refresh", "{reads}");
+}
+
+#[test]
+fn a_partition_without_a_running_replica_serves_no_reads() {
+    let figures = figures("long-pause --replication-factor 1 --min-insync 1");
+    assert_eq!(figures["read_downtime"]["kind"], "open", "{figures}");
+}
+
+#[test]
+fn outages_that_keep_coming_back_have_no_total() {
+    let steps = "{ inject = 'packet-loss', target = 'A', strength = '40%' }, { sleep = '60s' }";
+    let writes = with_steps(steps, "")["figures"]["write_downtime"].take();
+    assert_eq!(writes["until"], "healed-on-and-off", "{writes}");
+}
+
+#[test]
+fn recovery_counts_from_the_last_heal() {
+    let steps = "{ inject = 'partition', target = 'A', shape = 'isolate-one', plane = 'replication' }, \
+        { sleep = '5s' }, { inject = 'kill', target = 'B', lasts = '100ms' }, { sleep = '10s' }";
+    let writes = with_steps(steps, "")["figures"]["write_downtime"].take();
+    assert!(writes["recovery_ms"].as_u64().unwrap() < 3000, "{writes}");
 }
 
 #[test]

@@ -46,6 +46,9 @@ pub struct Downtime {
     pub by_partition: BTreeMap<String, u64>,
     /// The (start, end) of each outage, in milliseconds since the start of the run.
     pub outages_ms: BTreeMap<String, Vec<(u64, u64)>>,
+    /// The same in nanoseconds, which tell whether an outage ended just before a heal or just after it.
+    #[serde(skip)]
+    pub outages_ns: BTreeMap<String, Spans>,
 }
 
 /// Outages by partition.
@@ -215,6 +218,7 @@ impl Downtime {
         if !outages.is_empty() {
             let spans = outages.iter().map(|&(from, to)| (to_ms(from), to_ms(to)));
             self.outages_ms.insert(key.to_owned(), spans.collect());
+            self.outages_ns.insert(key.to_owned(), outages.to_vec());
         }
     }
 }

@@ -2,15 +2,19 @@
 
 use std::fmt;
 
-use plimsoll_checkers::{Downtime, MIN_OUTAGE_NS, SiteMeasures};
+use plimsoll_checkers::{Downtime, LogVerdict, MIN_OUTAGE_NS, SiteMeasures};
 use serde::{Deserialize, Serialize};
 
-use super::loss::LossFigure;
 use super::script::{Heal, MS, Script};
 use crate::numbers::{duration_ms, outage_ms, setting_ms};
 
 /// The longest gap between two requests that is still likely to be chance.
-const CHANCE_MS: u64 = 1000;
+const CHANCE_NS: u64 = 1000 * MS;
+/// Two outages can both be part of one failover.
+const RECURRING_MIN: usize = 3;
+
+/// The start and the end of an outage, in nanoseconds since the start of the run.
+type Outage = (u64, u64);
 
 /// For how long clients were not served. The variants are ordered from the least to the most severe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -42,6 +46,12 @@ pub enum Until {
         /// Their `metadata.max.age.ms`.
         limit_ms: u64,
     },
+    /// The fault is healed. Until then, outages keep coming back, so their total grows with the fault.
+    #[serde(rename = "healed-on-and-off")]
+    OnAndOff {
+        /// The longest of them, in milliseconds.
+        longest_ms: u64,
+    },
     /// A site that was destroyed is replaced.
     Replaced,
     /// The fault is healed.
@@ -72,6 +82,7 @@ impl DowntimeFigure {
     pub fn own_ms(self) -> Option<u64> {
         match self {
             Self::Open(Until::Refresh { limit_ms }) => Some(limit_ms),
+            Self::Open(Until::OnAndOff { longest_ms }) => Some(longest_ms),
             Self::Open(Until::Healed { recovery_ms }) => recovery_ms,
             _ => self.ms(),
         }
@@ -82,6 +93,12 @@ impl DowntimeFigure {
         match self {
             Self::Open(Until::Refresh { limit_ms }) => {
                 format!("for up to {} (metadata.max.age.ms)", setting_ms(limit_ms))
+            }
+            Self::Open(Until::OnAndOff { longest_ms }) => {
+                format!(
+                    "for up to {} at a time, until healed",
+                    duration_ms(longest_ms as f64)
+                )
             }
             Self::Open(Until::Healed {
                 recovery_ms: Some(ms),
@@ -97,6 +114,7 @@ impl fmt::Display for DowntimeFigure {
         match self {
             Self::Measured { ms } | Self::Staged { ms } => f.write_str(&outage_ms(*ms)),
             Self::Open(Until::Failover) => f.write_str("until failover"),
+            Self::Open(Until::OnAndOff { .. }) => f.write_str("on and off"),
             Self::Open(Until::Replaced) => f.write_str("until replaced"),
             Self::Open(Until::Refresh { .. } | Until::Healed { .. }) => f.write_str("until healed"),
         }
@@ -129,24 +147,42 @@ pub(super) fn of_writes(
     }
 }
 
-pub(super) fn of_reads(
-    outages: &Downtime,
-    loss: Option<&LossFigure>,
-    script: &Script<'_>,
-) -> DowntimeFigure {
+pub(super) fn of_reads(verdict: &LogVerdict, script: &Script<'_>) -> DowntimeFigure {
     let metadata_age_ms = script.consumer_metadata_age_ms();
-    // A poll that misses only lost records counts as served, although the consumer gets nothing.
-    if let (Some(LossFigure::Open { limit: Some(_), .. }), Some(limit_ms)) = (loss, metadata_age_ms)
-    {
-        return DowntimeFigure::Open(Until::Refresh { limit_ms });
+    let outages = &verdict.measures.unavailable.reads;
+    let mut worst = worst_partition(outages, metadata_age_ms, script);
+    let Some(limit_ms) = metadata_age_ms else {
+        return worst;
+    };
+    for key in outages.by_partition.keys() {
+        let heals = script.heals.iter();
+        for heal in heals.filter(|heal| script.had_misleading_leader(key, heal)) {
+            // Whether a refresh falls within a shorter fault depends on when the scenario began it.
+            let figure = if limit_ms > heal.time_ns.saturating_sub(heal.fault.from_ns) / MS {
+                DowntimeFigure::Open(Until::Refresh { limit_ms })
+            } else {
+                let ms = lost_span_ms(verdict, key, heal);
+                DowntimeFigure::Measured { ms }
+            };
+            worst = worst.max(figure);
+        }
     }
-    worst_partition(outages, metadata_age_ms, script)
+    worst
+}
+
+/// Returns for how long partition `key` acknowledged records under the fault of `heal`, and then lost them.
+/// Its consumers got nothing in that time, but a poll that misses only lost records counts as served.
+fn lost_span_ms(verdict: &LogVerdict, key: &str, heal: &Heal<'_>) -> u64 {
+    let lost = (verdict.measures.lost.iter()).filter(|record| record.key == key);
+    let acks_ns = lost.map(|record| record.acked_ns);
+    let last_ns = acks_ns.filter(|ns| heal.fault.contains(*ns)).max();
+    last_ns.map_or(0, |ns| (ns - heal.fault.from_ns) / MS)
 }
 
 /// Returns whether a staged lag caused an outage.
 pub(super) fn waits_for_lag(outages: &Downtime, script: &Script<'_>) -> bool {
-    let mut all = outages.outages_ms.values().flatten();
-    all.any(|outage| staged_ms(*outage, script) * MS >= MIN_OUTAGE_NS)
+    let mut all = outages.outages_ns.values().flatten();
+    all.any(|outage| staged_ns(*outage, script) >= MIN_OUTAGE_NS)
 }
 
 /// `metadata_age_ms` bounds the outage of clients that a replaced leader answers without an error.
@@ -156,47 +192,66 @@ fn worst_partition(
     script: &Script<'_>,
 ) -> DowntimeFigure {
     let mut worst = DowntimeFigure::Measured { ms: 0 };
-    for (key, outages_ms) in &outages.outages_ms {
-        let mut total_ms = 0;
-        for &(from_ms, to_ms) in outages_ms {
-            total_ms += (to_ms - from_ms).saturating_sub(staged_ms((from_ms, to_ms), script));
-            let heals = script
-                .heals
-                .iter()
-                .filter(|heal| has_ended(heal, from_ms, to_ms));
-            let Some(heal) = heals.max_by_key(|heal| heal.time_ns) else {
-                continue;
-            };
-            let until = match metadata_age_ms {
-                Some(limit_ms) if script.had_misleading_leader(key, heal) => {
-                    Until::Refresh { limit_ms }
-                }
-                _ => Until::Healed {
-                    recovery_ms: Some(to_ms - heal.time_ns / MS),
+    for (key, outages) in &outages.outages_ns {
+        let own_ns =
+            |&(from, to): &Outage| (to - from).saturating_sub(staged_ns((from, to), script));
+        let ms = outages.iter().map(own_ns).sum::<u64>() / MS;
+        worst = worst.max(DowntimeFigure::Measured { ms });
+        for heal in &script.heals {
+            let ended = outages.iter().find(|outage| has_ended(heal, **outage));
+            let limit_ms = metadata_age_ms.filter(|_| script.stale_role(key, heal).is_some());
+            let until = match (ended, limit_ms, longest_recurring_ms(outages, heal)) {
+                (Some(_), Some(limit_ms), _) => Until::Refresh { limit_ms },
+                (_, _, Some(longest_ms)) => Until::OnAndOff { longest_ms },
+                (Some(&(_, to_ns)), None, None) => Until::Healed {
+                    recovery_ms: Some(recovery_ns(to_ns, heal, script) / MS),
                 },
+                (None, _, None) => continue,
             };
             worst = worst.max(DowntimeFigure::Open(until));
         }
-        worst = worst.max(DowntimeFigure::Measured { ms: total_ms });
     }
     worst
 }
 
-/// Returns whether the outage from `from_ms` to `to_ms` is that of the fault of `heal`, and lasted until then.
-/// Clients with few requests have brief outages by chance, so one that only just precedes the heal of a long
-/// fault does not count.
-fn has_ended(heal: &Heal<'_>, from_ms: u64, to_ms: u64) -> bool {
-    let (fault_ms, heal_ms) = (heal.fault.installed_ns / MS, heal.time_ns / MS);
-    let is_certain = from_ms < fault_ms + CHANCE_MS || from_ms + CHANCE_MS < heal_ms;
-    // A step that waits for the end of an outage lets the heal follow at that very moment.
-    is_certain && from_ms < heal_ms && heal_ms < to_ms
+/// Returns the time from the last heal that an outage outlasted, which is `heal` or a later one, to its end.
+fn recovery_ns(to_ns: u64, heal: &Heal<'_>, script: &Script<'_>) -> u64 {
+    let heals_ns = script.heals.iter().map(|heal| heal.time_ns);
+    let heals_ns = heals_ns.chain(script.lags.iter().filter_map(|lag| lag.heal_ns));
+    to_ns
+        - heals_ns
+            .filter(|ns| *ns < to_ns)
+            .fold(heal.time_ns, u64::max)
 }
 
-/// Returns how much of an outage falls within staged lags, in milliseconds.
-fn staged_ms((from_ms, to_ms): (u64, u64), script: &Script<'_>) -> u64 {
-    let overlaps_ms = script.lags.iter().map(|lag| {
-        let (start_ms, end_ms) = (lag.span_ns.start() / MS, lag.span_ns.end() / MS);
-        to_ms.min(end_ms).saturating_sub(from_ms.max(start_ms))
+/// Returns whether an outage is that of the fault of `heal`, and lasted until then. Clients with few requests
+/// have brief outages by chance, so one that only just precedes the heal of a long fault does not count.
+fn has_ended(heal: &Heal<'_>, (from_ns, to_ns): Outage) -> bool {
+    let is_certain =
+        from_ns < heal.fault.installed_ns + CHANCE_NS || from_ns + CHANCE_NS < heal.time_ns;
+    // A step that waits for the end of an outage lets the heal follow at that very moment.
+    is_certain && from_ns < heal.time_ns && heal.time_ns < to_ns
+}
+
+/// Returns the longest of the sorted `outages` under the fault of `heal`, if they kept coming back until then.
+/// One that takes most of the fault is no longer one of many.
+fn longest_recurring_ms(outages: &[Outage], heal: &Heal<'_>) -> Option<u64> {
+    let fault_ns = heal.fault.from_ns..heal.time_ns;
+    let within = Vec::from_iter(outages.iter().filter(|(from, _)| fault_ns.contains(from)));
+    if within.len() < RECURRING_MIN {
+        return None;
+    }
+    let longest_ns = within.iter().map(|(from, to)| to - from).max()?;
+    let periods_ns = within.windows(2).map(|pair| pair[1].0 - pair[0].0);
+    let is_due = heal.time_ns.saturating_sub(within.last()?.1) <= periods_ns.max()?;
+    (is_due && 2 * longest_ns < fault_ns.end - fault_ns.start).then_some(longest_ns / MS)
+}
+
+/// Returns how much of an outage falls within staged lags, in nanoseconds.
+fn staged_ns((from_ns, to_ns): Outage, script: &Script<'_>) -> u64 {
+    let overlaps_ns = script.lags.iter().map(|lag| {
+        let (start_ns, end_ns) = (*lag.span_ns.start(), *lag.span_ns.end());
+        to_ns.min(end_ns).saturating_sub(from_ns.max(start_ns))
     });
-    overlaps_ms.sum()
+    overlaps_ns.sum()
 }

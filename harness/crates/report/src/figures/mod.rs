@@ -67,7 +67,7 @@ impl Figures {
             if !script.is_random {
                 let outages = &log.measures.unavailable;
                 let writes = downtime::of_writes(&outages.writes, sites, &script);
-                let reads = downtime::of_reads(&outages.reads, figures.loss.as_ref(), &script);
+                let reads = downtime::of_reads(log, &script);
                 figures.write_downtime = figures.write_downtime.and(Some(writes));
                 figures.read_downtime = figures.read_downtime.and(Some(reads));
                 figures.waits_for_lag = downtime::waits_for_lag(&outages.writes, &script);
@@ -87,7 +87,7 @@ impl Figures {
     }
 
     /// Opens the downtime of the clients that a step waited for in vain. Only a log shows whether consumers
-    /// were served while there was nothing to read.
+    /// were served while there was nothing to read, and without a running replica they cannot be.
     fn open(&mut self, stall: &Stall, is_log: bool) {
         let open = |figure: &mut Option<DowntimeFigure>| {
             if !figure.is_some_and(DowntimeFigure::is_open) {
@@ -97,7 +97,7 @@ impl Figures {
         if stall.clients == Clients::Producers {
             open(&mut self.write_downtime);
         }
-        if stall.clients == Clients::Consumers || !is_log {
+        if stall.clients == Clients::Consumers || stall.is_ruled_out || !is_log {
             open(&mut self.read_downtime);
         }
     }

@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use plimsoll_checkers::history::events::Phase;
 use plimsoll_checkers::history::{Header, History};
+use plimsoll_checkers::timeline::Role;
 use plimsoll_checkers::{FaultEffect, FaultWindow, Timeline};
 
 pub(super) const MS: u64 = 1_000_000;
@@ -23,6 +24,8 @@ pub(super) struct Script<'a> {
 pub(super) struct StagedLag {
     /// From the block until the failure, in nanoseconds since the start of the run.
     pub span_ns: RangeInclusive<u64>,
+    /// When the harness began to lift the block.
+    pub heal_ns: Option<u64>,
 }
 
 /// The moment after which the clients no longer had to cope with `fault`.
@@ -49,9 +52,14 @@ impl<'a> Script<'a> {
         for fault in timeline.faults.iter() {
             if let Some(lag) = staged_lag(fault, timeline) {
                 script.lags.push(lag);
-            } else if let Some(time_ns) = end_for_clients_ns(fault, clients_stop_ns) {
-                script.heals.push(Heal { fault, time_ns });
+                continue;
             }
+            let ends_ns = [
+                end_for_clients_ns(fault, clients_stop_ns),
+                stop_of_target_ns(fault, timeline),
+            ];
+            let ends_ns = ends_ns.into_iter().flatten();
+            (script.heals).extend(ends_ns.map(|time_ns| Heal { fault, time_ns }));
         }
         script
     }
@@ -66,20 +74,25 @@ impl<'a> Script<'a> {
         self.header?.consumer_metadata_age_ms
     }
 
-    /// Returns whether only old metadata kept the clients of partition `key` from its new leader until `heal`.
-    /// The leader that it replaced was cut off from the other nodes, but not from them.
+    /// Returns what the replaced leader of partition `key` took itself for at `heal`, if only old metadata
+    /// kept clients with it. It was cut off from the other nodes, but not from them.
+    pub fn stale_role(&self, key: &str, heal: &Heal<'_>) -> Option<Role> {
+        if heal.fault.description.effect != FaultEffect::Partition || self.has_pinned_clients() {
+            return None;
+        }
+        let partition = self.timeline.leaders.partitions.get(key)?;
+        let epoch = partition.at(heal.time_ns)?.epoch;
+        heal.fault.targets.iter().find_map(|node| {
+            let role = partition.role_at(node, heal.time_ns)?;
+            let before = partition.role_at(node, heal.fault.from_ns);
+            let has_led = role.is_leader || before.is_some_and(|before| before.is_leader);
+            (has_led && role.epoch < epoch).then_some(role)
+        })
+    }
+
+    /// Returns whether such a replaced leader still took itself for the leader at `heal`.
     pub fn had_misleading_leader(&self, key: &str, heal: &Heal<'_>) -> bool {
-        let Some(partition) = self.timeline.leaders.partitions.get(key) else {
-            return false;
-        };
-        let epoch = partition.at(heal.time_ns).map(|state| state.epoch);
-        let is_misleading = |node: &String| {
-            let role = partition.role_at(node, heal.time_ns);
-            role.is_some_and(|role| role.is_leader && Some(role.epoch) < epoch)
-        };
-        heal.fault.description.effect == FaultEffect::Partition
-            && heal.fault.targets.iter().any(is_misleading)
-            && !self.has_pinned_clients()
+        (self.stale_role(key, heal)).is_some_and(|role| role.is_leader)
     }
 
     /// Such a client cannot reach the new leader, whatever it knows.
@@ -97,6 +110,16 @@ fn end_for_clients_ns(fault: &FaultWindow, clients_stop_ns: Option<u64>) -> Opti
     fault.heal_began_ns.into_iter().chain(stop_ns).min()
 }
 
+/// Returns when a step stopped the nodes that `fault` had cut off, which makes their clients leave them.
+fn stop_of_target_ns(fault: &FaultWindow, timeline: &Timeline) -> Option<u64> {
+    if fault.description.effect != FaultEffect::Partition {
+        return None;
+    }
+    let mut stops = (timeline.faults.iter()).filter(|other| other.description.stops_node());
+    let stop = stops.find(|stop| stop.targets == fault.targets && fault.contains(stop.from_ns))?;
+    Some(stop.from_ns)
+}
+
 fn staged_lag(fault: &FaultWindow, timeline: &Timeline) -> Option<StagedLag> {
     if !fault.blocks_replication() {
         return None;
@@ -106,5 +129,6 @@ fn staged_lag(fault: &FaultWindow, timeline: &Timeline) -> Option<StagedLag> {
         others.find(|other| other.description.stops_node() && fault.contains(other.from_ns))?;
     Some(StagedLag {
         span_ns: fault.from_ns..=failure.from_ns,
+        heal_ns: fault.heal_began_ns,
     })
 }

@@ -451,8 +451,8 @@ fn a_pass_states_its_write_downtime() {
     script.header["guarantees"]["settings"]["acks"] = json!("all");
     let history = script.history();
     let mut verdict = log_verdict(&history);
-    let outages = &mut verdict.measures.unavailable.writes.outages_ms;
-    outages.insert("log-0".to_owned(), vec![(0, 63_200)]);
+    let outages = &mut verdict.measures.unavailable.writes.outages_ns;
+    outages.insert("log-0".to_owned(), vec![(0, 63_200_000_000)]);
     assert_eq!(
         report(&history, verdict).headline(),
         "No acknowledged record was lost (2 acknowledged). Write downtime was 63.2 s."

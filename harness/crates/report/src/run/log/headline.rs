@@ -217,8 +217,8 @@ fn size(loss: &LossFigure) -> String {
             text_if(!clause.is_empty(), format!(": {clause}"))
         }
         LossFigure::Open { records_per_s, .. } => format!(
-            ": every write to the old leader until the fault was healed, {} records/s",
-            count(*records_per_s)
+            ": every write to the old leader until the fault was healed, {}/s",
+            counted(*records_per_s, "record")
         ),
     }
 }
