@@ -2,6 +2,11 @@
 //!
 //! The cost of a run depends on the system, the library and what else the machine does, so it is not
 //! predicted. The soak measures the load, and adapts to that.
+//!
+//! The machine is *overloaded* if its processors have almost no idle time, and many threads for each core
+//! are ready to run. The number of tiny runs follows each measurement: it grows while there is idle time,
+//! and falls during an overload. The number of clusters falls only after 30 seconds of overload, and grows
+//! again after two minutes without. A lower limit never stops a run in progress.
 
 use crate::driver::load::Load;
 

@@ -3,6 +3,11 @@
 //! Starting a cluster takes two JVMs for each node, which is more than the faults of a run restart. Each
 //! run still has its own topic, history, verdict and scenario file. That file has all the settings of the
 //! cluster, so it repeats the run on a new one.
+//!
+//! A run is the last on its cluster unless its verdict is valid, because nothing else shows that every
+//! replica has recovered. It is also the last if it had a storage fault other than a power loss.
+//! `can_share_cluster` decides which runs need a cluster to themselves, such as those with clock faults,
+//! packet faults, request faults or maintenance operations.
 
 use std::collections::VecDeque;
 use std::fs;

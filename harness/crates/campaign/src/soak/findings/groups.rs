@@ -4,6 +4,10 @@
 //! of them is shrunk, nobody knows whether the candidates with one signature are one bug, so they appear
 //! as one finding. Afterward, those that lack a fault that it needs become a finding of their own. The
 //! findings are derived from the candidates anew each time, so the shards of a soak can be merged.
+//!
+//! A finding that is never shrunk needs the classes of fault that all of its runs had. Unless those runs
+//! were tiny, only the failure of a node counts among them. A finding that matches a bug of the track
+//! record needs no particular fault, because its signature and the version already identify it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,10 @@
 //! Goes through every combination of API, error and phase that the clients of one profile can meet.
+//!
+//! A run has a round at the start of the clients, up to four while they work or recover, and one at their
+//! close. Each round has up to three faults, and after each but the last the clients must work again. A
+//! combination that meets no request gets two more runs with other settings. An error after which a client
+//! may give up, such as `TOPIC_AUTHORIZATION_FAILED`, gets a run of its own, in which the clients only have
+//! to close afterward.
 
 use plimsoll_checkers::history::member::CommitMode;
 use plimsoll_nemesis::faults::{Api, ErrorCode, RequestAction};
