@@ -2,6 +2,11 @@
 //!
 //! A close that never returns is a `blocked-client`. Some libraries put a timeout on their close, so the
 //! same bug ends in an error there. A timeout is justified only if the library was waiting for a broker.
+//!
+//! A close that ends in an error is therefore reported only if the member had been idle before that error
+//! for 90% of `request.timeout.ms`. It is idle while it has no request outstanding, apart from Metadata and
+//! Fetch requests that succeed, and no `delay-response` fault is in force. No request of the close itself
+//! may have got an error. The rule misses a close that makes some progress before it hangs.
 
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};

@@ -1,4 +1,15 @@
 //! Decides whether anything that happened to a client justifies that it gave up.
+//!
+//! Any one of these does, and they are examined in this order:
+//!
+//! - A fault came first that is not a request fault, or the request log is incomplete.
+//! - An error was not retriable. The protocol guide says which errors are, and `permanent` has the
+//!   exceptions. A lost connection is retriable, except with `acks=0`.
+//! - The client had waited for 90% of its shortest timeout. A member waits from its last poll. A producer
+//!   waits while a send is open.
+//! - As many requests failed as `retries` allows. Each `request.timeout.ms` that passed counts as one more,
+//!   because the proxy cannot see every timeout. Libraries have further limits that the harness does not
+//!   know, so four failures of other requests than Produce are enough too.
 
 use std::collections::BTreeSet;
 use std::fmt;

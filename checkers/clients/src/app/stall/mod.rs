@@ -5,6 +5,9 @@
 //! none of it may have got one. Other partitions must have been drained meanwhile, unless the
 //! control runs show that the application is faster than that. Its owner must not have been busy with
 //! the backlog of another partition. A partition that moves on by itself was only slow, and gets a note.
+//!
+//! The outputs in a database or a file have no times. If they are all there in the end, without the help of
+//! a fault or a rebalance, only the last commits are missing, and that is not a finding either.
 
 mod expiries;
 mod livelock;
