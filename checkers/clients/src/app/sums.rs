@@ -3,6 +3,12 @@
 //! An aggregate over windows of wall-clock time has other outputs in every run, but they add up to the
 //! same. Amounts are in millionths, so that decimals add up exactly. A field with a negative value has no
 //! sum, because a redelivered input could then lower it.
+//!
+//! There is a sum for each key, or for each value of another field, whichever gives more sums on which both
+//! runs agree. If there is no such field, the total counts only if every input adds the same to it.
+//!
+//! If adding up all outputs gives different sums, only the last output of each key is tried, and then the
+//! last of each key and window. That covers a service that updates the result of a window several times.
 
 use std::collections::{BTreeMap, BTreeSet};
 

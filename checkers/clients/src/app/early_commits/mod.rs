@@ -3,6 +3,14 @@
 //! A commit is *early* if it moves the group past an input of which an output has not been acknowledged.
 //! That is not a finding, because the application may have the input in an outbox or keep its own offsets.
 //! Only a crash at such a moment can tell, so a run that has early commits must have one to pass.
+//!
+//! These rules keep a commit from being called early by mistake:
+//!
+//! - An input that the application has handed to a topic that it reads itself, such as a retry topic, needs
+//!   no output before its commit.
+//! - The offsets in a transaction count from the moment at which it is committed.
+//! - For an idempotent producer, the acknowledgment of a later batch in the same partition counts too,
+//!   because a broker accepts batches only in sequence.
 
 mod completion;
 mod coverage;

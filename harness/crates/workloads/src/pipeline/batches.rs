@@ -2,6 +2,12 @@
 //!
 //! Two observations end a run before its input is processed. After a livelock, it never will be. And if a
 //! full backlog is too large to wait for, its first full batch shows all that the run is going to check.
+//!
+//! A full backlog has the default `max.poll.records` in each partition. If the control runs show that the
+//! application takes each fetch as one batch, the partitions together get a default fetch, if that is more.
+//! A slow application then gets only as much as takes it 25% longer than the timeouts with which it joins
+//! its group. An application that takes whole fetches must commit twice to show a full batch, because its
+//! first batch may have only the response of one broker.
 
 use std::time::Duration;
 
