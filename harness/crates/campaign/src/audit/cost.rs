@@ -1,4 +1,8 @@
 //! Decides whether a change costs more than repeated measurements vary.
+//!
+//! Two ranges of samples differ if the bottom of the higher one is more than twice the top of the lower
+//! one. With three samples or more, they also differ if the gap between them is wider than either range,
+//! and wider than 20% of the top of the lower one.
 
 use serde::Serialize;
 

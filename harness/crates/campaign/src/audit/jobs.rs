@@ -1,4 +1,9 @@
 //! Decides how many incidents run at once. They mostly wait.
+//!
+//! If clients have to wait until all nodes have restarted, their downtime depends on the CPU. So unless the
+//! machine has cores to spare, an incident that stops all nodes runs alone, and so does every incident of a
+//! cluster with fewer than three nodes. So does `broker-crash` in an audit with reruns, because it measures
+//! the latency that a fix costs.
 
 use std::time::{Duration, Instant};
 

@@ -3,6 +3,9 @@
 //! A JVM keeps getting faster for minutes, so the load runs of one configuration can differ as much as
 //! two configurations do. A figure therefore comes from the better load run, and two configurations are
 //! compared within each pass, by the [audit's rule](exceeds_noise).
+//!
+//! A difference that two passes repeat needs a smaller gap. It is enough that the ranges overlap in neither
+//! pass, and that the medians are more than 20% apart in both.
 
 use std::fmt;
 
