@@ -2,6 +2,11 @@
 //!
 //! The session timeout of an unmodified application is unknown, and an instance that waits for a
 //! rebalance has nothing to lose. The clock therefore cannot time these faults.
+//!
+//! Each fault waits until the instances have worked undisturbed for a while. Every second SIGKILL comes
+//! right after a commit. In every second round, a pause or a partition lasts until the group has removed
+//! the instance. An added instance stays until it has joined, and the other faults last a random time of up
+//! to 7 seconds.
 
 use rand::RngExt;
 use rand::seq::SliceRandom;

@@ -1,4 +1,15 @@
 //! Times the random faults on nodes by the clock.
+//!
+//! A fault lasts a multiple of the time after which the cluster reacts to it. That is the failover time, or
+//! `replica.lag.time.max.ms` for a network fault on the replication plane, because that is when the ISR
+//! shrinks. The multiple is random, with these exceptions, which the harness selects in the settings:
+//!
+//! - Only a few faults fit into a run on a slow system such as Kafka, so the first of each kind is long.
+//! - If the faults target leaders, at least one is long, so that a failover is tested.
+//! - On a third-party key-value store, every fault outlasts the time that the store needs to detect it.
+//!
+//! With storage faults on real nodes, each fault first waits for new acknowledgments, so that there is
+//! something to lose. One that destroys a replica also waits until every ISR is full.
 
 use rand::RngExt;
 

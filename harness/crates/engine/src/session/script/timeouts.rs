@@ -1,4 +1,9 @@
 //! How long a step waits for its condition, if it has no timeout of its own.
+//!
+//! The defaults follow the timers of the cluster. The conditions of clients, and `isr-splits`, get extra
+//! time if the clients have a long `request.timeout.ms` or keep their default timers. A required wait for
+//! `serving` or `operations` allows at least the time that a node may take to start. An optional wait for
+//! `consumed` ends at once if the last wait for writes timed out.
 
 use plimsoll_nemesis::schedule::script::{ApplicationState, Condition, Span, Wait};
 

@@ -1,4 +1,9 @@
 //! Runs a `wait` step until its condition holds or it times out, and says what stalled if it does.
+//!
+//! A required wait for `consumed` starts its default timeout again whenever the consumers reach another
+//! partition or reduce their lag. If a required wait for the recovery times out although no fault is left,
+//! the scenario ends with a stall. The time that it waited then counts against `settle-limit`, so that no
+//! limit is spent twice.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
