@@ -4,6 +4,10 @@
 //! show it. A commit has the leader epoch of the last record that the consumer has read (KIP-320), and
 //! none if the consumer has only moved to its start. Once it has read a later record, its commits are
 //! the same wherever it started.
+//!
+//! So the group has read those records if its first commit is below their end, or at their end with a
+//! leader epoch. It has skipped them if that commit is at or after their end and has no leader epoch,
+//! although its other commits had one. Any other commit leaves the question open.
 
 use plimsoll_checkers::history::events::{PartitionStart, Watermark, topic_of};
 
