@@ -15,7 +15,7 @@ use plimsoll_nemesis::schedule::PlannedFault;
 use super::fault_file::{FaultCommands, FaultFile, ISOLATE};
 use super::health::{Health, visible_effect, within};
 use super::pending::{Connection, HealStore, Injecting, PendingHeal};
-use super::shell::Running;
+use super::shell::ShellCommand;
 
 /// A nemesis that has at most one fault active, and starts none on an unhealthy cluster.
 pub(crate) struct CommandNemesis {
@@ -121,11 +121,12 @@ impl CommandNemesis {
                 ..heal.clone()
             })
         };
-        save(Some(Injecting {
-            deadline,
-            group: None,
-        }))
-        .map_err(|e| {
+        let failed = |problem| anyhow!("the inject command for {} {problem}", broker_name(broker));
+        let output = self.store.output();
+        let command =
+            ShellCommand::prepare(&commands.inject, &self.dir, &output).map_err(failed)?;
+        let group = command.group();
+        save(Some(Injecting { deadline, group })).map_err(|e| {
             anyhow!(
                 "cannot record its heal in {}: {e}",
                 self.store.dir().display()
@@ -134,16 +135,10 @@ impl CommandNemesis {
         if let Some(active) = &mut self.active {
             active.heals.push(heal.clone());
         }
-        let output = self.store.output();
-        let result = Running::start(&commands.inject, &self.dir, &output).and_then(|command| {
-            let group = Some(command.group());
-            // Without these updates, a later heal merely waits for the deadline.
-            let _ = save(Some(Injecting { deadline, group }));
-            command.wait(timeouts.command)
-        });
+        let result = command.run(timeouts.command);
+        // Without this update, a later heal merely looks for the command's group first.
         let _ = save(None);
-        result
-            .map_err(|problem| anyhow!("the inject command for {} {problem}", broker_name(broker)))
+        result.map_err(failed)
     }
 
     /// Waits until broker `id` shows the effect of the fault, and returns the evidence.

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use super::fault_file::Timeouts;
 use super::health::{visible_effect, within};
-use super::shell::Running;
+use super::shell::ShellCommand;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -58,7 +58,7 @@ pub struct PendingHeal {
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Injecting {
     pub deadline: SystemTime,
-    pub group: Option<i32>,
+    pub group: i32,
 }
 
 impl PendingHeal {
@@ -102,11 +102,11 @@ impl PendingHeal {
         if SystemTime::now() > deadline {
             return;
         }
-        let group = group.map(Pid::from_raw);
-        while group.is_none_or(|group| killpg(group, None).is_ok()) {
+        let group = Pid::from_raw(group);
+        while killpg(group, None).is_ok() {
             if SystemTime::now() > deadline {
                 // It may have exited just now.
-                let _ = group.map(|group| killpg(group, Signal::SIGKILL));
+                let _ = killpg(group, Signal::SIGKILL);
                 return;
             }
             std::thread::sleep(POLL_INTERVAL);
@@ -226,8 +226,8 @@ impl HealStore {
             } else {
                 &self.0
             };
-            Running::start(&heal.command, dir, &output)
-                .and_then(|command| command.wait(heal.timeouts.command))
+            ShellCommand::prepare(&heal.command, dir, &output)
+                .and_then(|command| command.run(heal.timeouts.command))
                 .map_err(|problem| anyhow!("the heal command {problem}"))
         }));
         let errors = heals.iter().zip(results).filter_map(|(heal, result)| {

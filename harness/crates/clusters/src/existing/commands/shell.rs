@@ -1,6 +1,7 @@
 //! Runs one of the user's commands with a time limit.
 
 use std::fs::{self, File};
+use std::io::Write;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -14,16 +15,21 @@ use plimsoll_report::secret;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const QUOTED_CHARS_MAX: usize = 200;
 
+/// Runs its argument once it has read a line. If its parent dies before that, it reads none.
+const GATE: &str = r#"read -r line && exec sh -c "$1" </dev/null"#;
+
 /// A shell command in a process group of its own, which Ctrl-C does not reach.
-pub(super) struct Running<'a> {
+///
+/// The group exists before the command runs, so that the caller can store its number first.
+pub(super) struct ShellCommand<'a> {
     child: Child,
     output: &'a Path,
 }
 
-impl<'a> Running<'a> {
-    /// Starts `command` in `dir`. Its output goes to a file, because a server that it leaves running
-    /// would keep a pipe open.
-    pub fn start(command: &str, dir: &Path, output: &'a Path) -> Result<Self> {
+impl<'a> ShellCommand<'a> {
+    /// Prepares `command` to run in `dir`. Its output goes to a file, because a server that it leaves
+    /// running would keep a pipe open.
+    pub fn prepare(command: &str, dir: &Path, output: &'a Path) -> Result<Self> {
         secret::remember(command);
         let spawn = || {
             // Such a server may still be writing to the previous file.
@@ -31,25 +37,29 @@ impl<'a> Running<'a> {
             let file = File::create(output)?;
             let mut shell = Command::new("sh");
             shell
-                .args(["-c", command])
+                .args(["-c", GATE, "sh", command])
                 .current_dir(dir)
                 .process_group(0);
             shell
-                .stdin(Stdio::null())
+                .stdin(Stdio::piped())
                 .stdout(file.try_clone()?)
                 .stderr(file);
             shell.spawn()
         };
         let child = spawn().map_err(|e| anyhow!("could not start in {}: {e}", dir.display()))?;
-        Ok(Running { child, output })
+        Ok(ShellCommand { child, output })
     }
 
     pub fn group(&self) -> i32 {
         self.child.id().cast_signed()
     }
 
-    /// Waits for success. The error completes a sentence whose subject is the command.
-    pub fn wait(mut self, limit: Duration) -> Result<()> {
+    /// Runs the command, and waits for success. The error completes a sentence whose subject is the command.
+    pub fn run(mut self, limit: Duration) -> Result<()> {
+        if let Some(mut gate) = self.child.stdin.take() {
+            // If the shell has died, its exit status says so.
+            let _ = gate.write_all(b"\n");
+        }
         let started = Instant::now();
         let problem = loop {
             match self.child.try_wait() {
@@ -72,5 +82,24 @@ impl<'a> Running<'a> {
             say!("plimsoll: a command {problem}: {line}");
         }
         Err(anyhow!(problem))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_prepared_command_runs_only_when_it_is_told_to() {
+        let dir = tempfile::tempdir().unwrap();
+        let (output, trace) = (dir.path().join("output"), dir.path().join("ran"));
+        let prepare = || ShellCommand::prepare("touch ran", dir.path(), &output).unwrap();
+
+        // Waiting closes its input, as the death of its parent does.
+        prepare().child.wait().unwrap();
+        assert!(!trace.exists());
+
+        prepare().run(Duration::from_secs(60)).unwrap();
+        assert!(trace.exists());
     }
 }
