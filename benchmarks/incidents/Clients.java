@@ -21,7 +21,8 @@ import org.apache.kafka.common.serialization.*;
  */
 public class Clients {
     static final int PARTITIONS = 4;
-    static final int RECORDS_PER_SECOND = 325;
+    /** Two cores must have time to spare. On a full machine, the figures would measure its queues. */
+    static final int RECORDS_PER_SECOND = 80;
     static final List<String> ACKS = List.of("1", "all");
 
     static String servers;

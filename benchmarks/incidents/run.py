@@ -4,7 +4,7 @@
 Usage, as root: run.py KAFKA_LIBS [INCIDENT...]
 
 KAFKA_LIBS is a directory with Kafka's jars. Three brokers with default settings run in network namespaces, and the Java
-client in a fourth. Faults are signals and a firewall rule. plimsoll's own figures must agree with these.
+client in a fourth. Faults are signals and a firewall rule. The figures of scenarios.py must agree with these.
 """
 
 import csv
@@ -25,6 +25,10 @@ CLIENTS = 10
 ROUNDS = 3
 # It outlasts request.timeout.ms and replica.lag.time.max.ms, so whatever those end is seen to end.
 FAULT_S = 45
+# If new metadata is slower than retry.backoff.ms, a retry goes to the old leader and times out once more.
+ISOLATION_S = 70
+# On a small machine, the optimizing compilers of four JVMs would use up the CPU, and the figures would measure that.
+JAVA_OPTIONS = ["-Xmx1g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
 WARM_UP_S = 10
 RECOVERY_S = 10
 # Losses that are further apart come from different failovers.
@@ -66,7 +70,7 @@ def network():
 
 class Cluster:
     def __init__(self, libs, directory, cleanup):
-        self.java = ["java", "-Xmx1g", "-cp", f"{libs}/*"]
+        self.java = ["java", *JAVA_OPTIONS, "-cp", f"{libs}/*"]
         self.directory = directory
         self.cleanup = cleanup
         self.brokers = {}
@@ -124,7 +128,7 @@ def isolated_leader(cluster):
     for hook, side in [("input", "saddr"), ("output", "daddr")]:
         run(1, f"nft add chain ip cut {hook} {{ type filter hook {hook} priority 0 ; }}")
         run(1, f"nft add rule ip cut {hook} ip {side} {others} drop")
-    time.sleep(FAULT_S)
+    time.sleep(ISOLATION_S)
     run(1, "nft delete table ip cut")
 
 
