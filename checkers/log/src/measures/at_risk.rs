@@ -140,7 +140,11 @@ impl<'a> Tracker<'a> {
         if let Some(broker) = op.node.as_deref().or(of_lost_record) {
             return Some(broker.to_owned());
         }
-        let state = self.timeline.leaders.of(key)?.last_led_at(op.time)?;
+        self.leader_at(key, op.time)
+    }
+
+    fn leader_at(&self, key: &str, time_ns: u64) -> Option<String> {
+        let state = self.timeline.leaders.of(key)?.last_led_at(time_ns)?;
         Some(self.timeline.nodes.name(state.leader_id?))
     }
 
@@ -153,8 +157,12 @@ impl<'a> Tracker<'a> {
                 continue;
             }
             let at_risk = self.note_copy(broker, key, read.hw);
-            let is_from_leader =
-                self.last_acknowledger.get(key).map(String::as_str) == Some(broker);
+            // After a fault has been healed, a replaced leader keeps its tail until it hears of its successor.
+            let is_from_leader = self.last_acknowledger.get(key).map(String::as_str)
+                == Some(broker)
+                && self
+                    .leader_at(key, op.time)
+                    .is_none_or(|leader| leader == broker);
             let has_fault = self
                 .timeline
                 .faults
@@ -292,6 +300,16 @@ mod tests {
             read("n1", "log-1", 1),
         ];
         assert_eq!(figures(&events), (Some(1.0), Some(3)));
+    }
+
+    #[test]
+    fn the_tail_of_a_replaced_leader_is_not_typical() {
+        let mut successor = poll(2, 0, 0, &[2, 3]);
+        let replica = &mut successor[0]["value"]["partitions"][0];
+        (replica["role"], replica["leader"]) = (json!("leader"), json!(2));
+        replica["leader_epoch"] = json!(1);
+        let events = [successor, ack("log-0", 0), read("n1", "log-0", 0)];
+        assert_eq!(figures(&events).0, None);
     }
 
     #[test]
