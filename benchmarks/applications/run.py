@@ -57,9 +57,9 @@ def audit(binary, options, expected, out):
     if not process.stdout:
         return False, f"no result (exit code {process.returncode})"
     result = json.loads(process.stdout)
-    names = lambda status: [it["name"] for it in result["incidents"] if it["status"] == status]
+    names = lambda valid: [it["name"] for it in result["incidents"] if it["valid"] == valid]
     causes = [finding["example"]["kind"] for finding in result.get("findings", [])]
-    lists = [("causes", causes), ("failed", names("failed")), ("not tested", names("inconclusive"))]
+    lists = [("causes", causes), ("failed", names(False)), ("not tested", names("unknown"))]
     parts = [f"{label} {', '.join(items)}" for label, items in lists if items]
     is_right = bool(causes) and set(causes) <= set(expected.split()) if expected else process.returncode == 0
     return is_right, "; ".join(parts) or "passed"

@@ -7,7 +7,7 @@ use plimsoll_checkers_core::coverage::NotTested;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::request_log::RequestLog;
 use plimsoll_checkers_core::history::{History, Model};
-use plimsoll_checkers_core::measures::Latency;
+use plimsoll_checkers_core::measures::{Latency, Outages};
 use plimsoll_checkers_core::verdict::{AnomalySummary, ModelVerdict, Totals, Validity};
 use plimsoll_checkers_key_value::StoreVerdict;
 use plimsoll_checkers_log::LogVerdict;
@@ -169,6 +169,11 @@ impl AnyVerdict {
     /// Returns the measurements that all workloads share.
     pub fn totals(&self) -> &Totals {
         with_inner!(self, verdict => &verdict.totals)
+    }
+
+    /// Returns the outages that the totals add up. They are empty for a log and for a mirror.
+    pub fn outages(&self) -> &Outages {
+        with_inner!(self, verdict => &verdict.outages)
     }
 
     /// Marks latency and downtime as not measured, for a history that has no timestamps.

@@ -29,7 +29,7 @@ pub use plimsoll_checkers_core::cause::{Cause, CauseKind, CauseSummary, Componen
 pub use plimsoll_checkers_core::coverage::{Conclusion, Coverage, NotTested, missing_features};
 pub use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted, Recommendation};
 pub use plimsoll_checkers_core::history::{DataLoss, FaultAction, FaultDescription, FaultEffect};
-pub use plimsoll_checkers_core::measures::{Latency, MIN_OUTAGE_NS};
+pub use plimsoll_checkers_core::measures::{Latency, MIN_OUTAGE_NS, PartitionOutages, Spans};
 pub use plimsoll_checkers_core::statistics::{and_list, quantile, with_separators};
 pub use plimsoll_checkers_core::timeline::{FAULT_MARGIN_NS, FaultWindow, Timeline};
 pub use plimsoll_checkers_core::verdict::{
@@ -43,6 +43,6 @@ pub use plimsoll_checkers_log::{
     Availability, Consistency, Downtime, FaultRequests, FaultWindowMeasures, Findings, Lag,
     LocationAvailability, LogDetail, LogVerdict, LostRecord, LostSite, Measures, RecordsAtRisk,
     RemovedRecords, SideAvailability, SiteMeasures, SiteWrites, check, check_full, evaluate,
-    mirror, realtime_lag, stream,
+    mirror, missing_send_times, realtime_lag, stream,
 };
 pub use plimsoll_linearizability::{models, search};

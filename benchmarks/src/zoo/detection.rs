@@ -104,7 +104,12 @@ fn search_simulated(
     let (start, mut result) = (cpu_time()?, SearchResult::default());
     while result.anomalies.is_empty() && result.time < limit && !runner.is_interrupted() {
         let run = test.run(first_seed + result.runs, &runner.interrupted)?;
-        result.anomalies = run.forbidden.iter().map(ToString::to_string).collect();
+        result.anomalies = run
+            .summary
+            .violations
+            .keys()
+            .map(ToString::to_string)
+            .collect();
         result.runs += 1;
         result.time = cpu_time()? - start;
     }

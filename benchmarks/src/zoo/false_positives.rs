@@ -37,12 +37,14 @@ pub fn simulated(runner: &Runner, runs: u64) -> anyhow::Result<Vec<VerdictCounts
         let search = prepare_search(options)?;
         let command = format!("plimsoll soak --simulate {options}");
         count(runner.pool(true), command.trim_end(), last_seed, &|&seed| {
-            Ok(match search.run(seed, &runner.interrupted)?.outcome {
-                Outcome::Passed | Outcome::Permitted(_) => Some(Validity::Valid),
-                Outcome::Forbidden(_) => Some(Validity::Invalid),
-                Outcome::HarnessFailed => None,
-                _ => Some(Validity::Unknown),
-            })
+            Ok(
+                match search.run(seed, &runner.interrupted)?.summary.result {
+                    Outcome::Passed | Outcome::Permitted(_) => Some(Validity::Valid),
+                    Outcome::Forbidden(_) => Some(Validity::Invalid),
+                    Outcome::HarnessFailed => None,
+                    _ => Some(Validity::Unknown),
+                },
+            )
         })
     };
     SIMULATED_OPTIONS.into_iter().map(measure).collect()

@@ -5,12 +5,12 @@ use std::ops::Range;
 
 use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::pipeline::{DeepBacklog, Offsets};
-use plimsoll_checkers_core::measures::{MIN_OUTAGE_NS, TopicOutages};
+use plimsoll_checkers_core::measures::{MIN_OUTAGE_NS, PartitionOutages, Spans, TopicOutages};
 use plimsoll_checkers_core::statistics::quantile;
 
 use super::Facts;
 use crate::pairs;
-use crate::time::{MILLISECOND_NS, ms_to_ns};
+use crate::time::ms_to_ns;
 
 /// The start or the end of a send to the input topic.
 struct SendEvent {
@@ -27,9 +27,8 @@ struct Progress {
     time_ns: u64,
 }
 
-/// Returns the milliseconds in which inputs were sent and none was acknowledged, or `None` if none
-/// was sent.
-pub(super) fn producer_ms(facts: &Facts<'_>) -> Option<u64> {
+/// Returns the times in which inputs were sent and none was acknowledged.
+pub(super) fn of_producer(facts: &Facts<'_>) -> PartitionOutages {
     let mut outages = TopicOutages::default();
     for event in send_events(facts) {
         match event.outcome {
@@ -40,10 +39,7 @@ pub(super) fn producer_ms(facts: &Facts<'_>) -> Option<u64> {
         }
     }
     let partitions = outages.finish(&facts.timeline.faults).into_iter();
-    let worst_ns: u64 = partitions
-        .map(|(_, spans)| spans.iter().map(|(from_ns, to_ns)| to_ns - from_ns).sum())
-        .max()?;
-    Some(worst_ns / MILLISECOND_NS)
+    PartitionOutages((partitions.map(|(id, spans)| (id.to_string(), spans))).collect())
 }
 
 /// Returns the start and the end of each send, in order of time.
@@ -73,20 +69,21 @@ fn send_events(facts: &Facts<'_>) -> Vec<SendEvent> {
     events
 }
 
-/// Returns the milliseconds in which input was waiting and the group committed nothing, or `None`
-/// if it did not commit often enough to show its interval.
-pub(super) fn consumer_ms(facts: &Facts<'_>) -> Option<u64> {
-    let period_ns = steady_input_period(facts)?;
+/// Returns the times in which input was waiting and the group committed nothing. A partition is left out
+/// if it did not get enough commits to show their interval.
+pub(super) fn of_consumers(facts: &Facts<'_>) -> PartitionOutages {
+    let Some(period_ns) = steady_input_period(facts) else {
+        return PartitionOutages::default();
+    };
     let sends = sends_by_partition(facts);
     let work_ns = backlog_work(facts);
-    let worst_ns = advances_by_partition(facts)
-        .iter()
-        .filter_map(|(partition, commits)| {
-            let sends = sends.get(partition).map(Vec::as_slice);
-            stalled_ns(commits, sends, &period_ns, &work_ns)
-        })
-        .max()?;
-    Some(worst_ns / MILLISECOND_NS)
+    let advances = advances_by_partition(facts).into_iter();
+    let outages = advances.filter_map(|(partition, commits)| {
+        let sends = sends.get(partition).map(Vec::as_slice);
+        let spans = stalls(&commits, sends, &period_ns, &work_ns)?;
+        Some((partition.to_owned(), spans))
+    });
+    PartitionOutages(outages.collect())
 }
 
 /// Returns the period after the startup and before the drain. Outside of it, inputs are too rare for a
@@ -177,17 +174,17 @@ fn sends_by_partition<'h>(facts: &Facts<'h>) -> BTreeMap<&'h str, Vec<Progress>>
     sends
 }
 
-/// Sums the waits for a commit within `period_ns` that are over twice the usual interval.
+/// Returns the waits for a commit within `period_ns` that are over twice the usual interval.
 ///
 /// A wait starts when the first uncommitted record is sent. If the `sends` are unknown, it starts at
 /// the previous commit. Each period of `work_ns` interrupts it. Returns `None` if there are too few
 /// commits to know what is usual.
-fn stalled_ns(
+fn stalls(
     commits: &[Progress],
     sends: Option<&[Progress]>,
     period_ns: &Range<u64>,
     work_ns: &[Range<u64>],
-) -> Option<u64> {
+) -> Option<Spans> {
     let limit_ns = usual_interval_ns(commits)?
         .saturating_mul(2)
         .saturating_add(MIN_OUTAGE_NS);
@@ -196,31 +193,28 @@ fn stalled_ns(
         .iter()
         .map(|commit| commit.time_ns)
         .chain([u64::MAX]);
-    let mut total_ns = 0;
+    let mut spans = Spans::new();
     for (previous, end_ns) in previous_commits.zip(ends_ns) {
         let sent_ns = sends.map_or(0, |sends| first_sent_ns(sends, previous.offset));
         let start_ns = previous.time_ns.max(sent_ns).max(period_ns.start);
-        for idle_ns in idle_durations(start_ns..end_ns.min(period_ns.end), work_ns) {
-            if idle_ns > limit_ns {
-                total_ns += idle_ns;
-            }
-        }
+        let idle = idle_spans(start_ns..end_ns.min(period_ns.end), work_ns).into_iter();
+        spans.extend(idle.filter(|(from_ns, to_ns)| to_ns.saturating_sub(*from_ns) > limit_ns));
     }
-    Some(total_ns)
+    Some(spans)
 }
 
-/// Returns the nanoseconds of each part of `wait_ns` that is outside the periods of `work_ns`.
-fn idle_durations(wait_ns: Range<u64>, work_ns: &[Range<u64>]) -> Vec<u64> {
-    let mut durations_ns = Vec::new();
+/// Returns each part of `wait_ns` that is outside the periods of `work_ns`.
+fn idle_spans(wait_ns: Range<u64>, work_ns: &[Range<u64>]) -> Spans {
+    let mut spans = Spans::new();
     let mut idle_since_ns = wait_ns.start;
     for work in work_ns.iter().take_while(|work| work.start < wait_ns.end) {
         if work.start > idle_since_ns {
-            durations_ns.push(work.start - idle_since_ns);
+            spans.push((idle_since_ns, work.start));
         }
         idle_since_ns = idle_since_ns.max(work.end);
     }
-    durations_ns.push(wait_ns.end.saturating_sub(idle_since_ns));
-    durations_ns
+    spans.push((idle_since_ns, wait_ns.end));
+    spans
 }
 
 fn usual_interval_ns(commits: &[Progress]) -> Option<u64> {
@@ -249,6 +243,7 @@ mod tests {
 
     use super::*;
     use crate::test_run::TestRun;
+    use crate::time::MILLISECOND_NS;
 
     const S: u64 = 1_000_000_000;
 
@@ -262,14 +257,15 @@ mod tests {
         };
         let sends = sends_s.map(|time_s| number(0, time_s));
         let commits = number(1, commits_s);
-        stalled_ns(&commits, sends.as_deref(), &(0..end_s * S), &[]).map(|ns| ns / S)
+        let spans = stalls(&commits, sends.as_deref(), &(0..end_s * S), &[])?;
+        Some(spans.iter().map(|(from, to)| to - from).sum::<u64>() / S)
     }
 
     /// Returns the downtime of a run in which input-0 waits for 3 s, while the application commits
     /// `inputs_per_step` inputs of input-1 every 100 ms. That partition has a deep backlog of `backlog` inputs.
     fn downtime_beside_ms(backlog: i64, inputs_per_step: i64) -> Option<u64> {
         let history = history_with_backlog(backlog, inputs_per_step, None);
-        consumer_ms(&Facts::new(&history).unwrap())
+        of_consumers(&Facts::new(&history).unwrap()).worst_ms()
     }
 
     fn history_with_backlog(backlog: i64, inputs_per_step: i64, input_us: Option<u64>) -> History {
@@ -324,7 +320,10 @@ mod tests {
 
     #[test]
     fn the_work_on_a_large_batch_is_left_out_of_a_wait() {
-        assert_eq!(idle_durations(10..30, &[5..12, 15..25, 20..22]), [3, 5]);
+        assert_eq!(
+            idle_spans(10..30, &[5..12, 15..25, 20..22]),
+            [(12, 15), (25, 30)]
+        );
     }
 
     #[test]

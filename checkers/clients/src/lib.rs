@@ -50,6 +50,7 @@ use std::borrow::Cow;
 
 use plimsoll_checkers_core::coverage::missing_features;
 use plimsoll_checkers_core::history::{History, HistoryError};
+use plimsoll_checkers_core::measures::{Outages, PartitionOutages};
 use plimsoll_checkers_core::timeline::Timeline;
 use plimsoll_checkers_core::verdict::{ModelVerdict, Unit};
 
@@ -97,11 +98,14 @@ pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, His
     }
     giving_up::check_members(&facts, &mut verdict);
     stability::check(&facts, &mut verdict);
-    verdict.totals.unavailable_ms = downtime::producer_ms(&facts);
-    // The inputs of such a backlog are still waiting when the harness ends the run.
-    if unawaited_backlog.is_none() {
-        verdict.totals.reads_unavailable_ms = downtime::consumer_ms(&facts);
-    }
+    verdict.set_outages(Outages {
+        writes: downtime::of_producer(&facts),
+        reads: match unawaited_backlog {
+            // The inputs of such a backlog are still waiting when the harness ends the run.
+            Some(_) => PartitionOutages::default(),
+            None => downtime::of_consumers(&facts),
+        },
+    });
     verdict.metric("max lag", lag::max(history), Unit::Count);
     recommendation::add(&mut verdict.findings, &facts.header.guarantees);
     Ok(verdict.finish())

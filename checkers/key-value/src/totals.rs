@@ -2,12 +2,15 @@
 
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::Model;
-use plimsoll_checkers_core::measures::{Latency, LatencyHistogram, OutageTracker};
+use plimsoll_checkers_core::measures::{
+    Latency, LatencyHistogram, OutageTracker, Outages, PartitionOutages,
+};
 use plimsoll_checkers_core::verdict::{Totals, measured};
 
 use super::Analysis;
 use super::indexed::{Access, AccessOutcome, HistoryIndex, NEVER};
 
+/// Returns all totals but those of downtime, which follow from the [`outages`].
 pub(super) fn measure(
     indexed: &HistoryIndex<'_>,
     analysis: &Analysis,
@@ -44,9 +47,18 @@ pub(super) fn measure(
             indexed.timeline.leaders.changes,
             indexed.timeline.leaders.were_observed(),
         ),
-        unavailable_ms: outage_ms(indexed, &writes),
-        reads_unavailable_ms: outage_ms(indexed, &reads),
         latency_ms: latency(indexed, &writes),
+        ..Totals::default()
+    }
+}
+
+pub(super) fn outages(indexed: &HistoryIndex<'_>) -> Outages {
+    let accesses = indexed.accesses.iter();
+    let (reads, writes): (Vec<&Access>, Vec<&Access>) =
+        accesses.partition(|access| access.read.is_some());
+    Outages {
+        writes: outages_of(indexed, &writes),
+        reads: outages_of(indexed, &reads),
     }
 }
 
@@ -62,8 +74,8 @@ fn latency(indexed: &HistoryIndex<'_>, writes: &[&Access]) -> Latency {
     latencies.measure()
 }
 
-/// Returns the total time in which none of `accesses` succeeded, or `None` if there are none.
-fn outage_ms(indexed: &HistoryIndex<'_>, accesses: &[&Access]) -> Option<u64> {
+/// Returns the times in which none of `accesses` succeeded. They are not measured if there are none.
+fn outages_of(indexed: &HistoryIndex<'_>, accesses: &[&Access]) -> PartitionOutages {
     let mut events: Vec<(u32, &Access)> = accesses
         .iter()
         .flat_map(|&access| [(access.inv, access), (access.end, access)])
@@ -84,10 +96,6 @@ fn outage_ms(indexed: &HistoryIndex<'_>, accesses: &[&Access]) -> Option<u64> {
         .iter()
         .map(|fault| fault.window.clone())
         .collect();
-    let total_ns: u64 = outages
-        .finish(&faults)
-        .iter()
-        .map(|(from, to)| to - from)
-        .sum();
-    (!accesses.is_empty()).then_some(total_ns / 1_000_000)
+    let store = (!accesses.is_empty()).then(|| (String::new(), outages.finish(&faults)));
+    PartitionOutages(store.into_iter().collect())
 }

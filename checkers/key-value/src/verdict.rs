@@ -180,6 +180,7 @@ pub(super) fn check(
         series: measured.series,
     });
     verdict.totals = totals;
+    verdict.set_outages(totals::outages(indexed));
     verdict.counts = counts;
     verdict.findings = findings;
     verdict.stopped = stopped(indexed.history);

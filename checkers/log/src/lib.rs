@@ -41,6 +41,6 @@ pub use fault_requests::FaultRequests;
 pub use measures::{
     Availability, Downtime, FaultWindowMeasures, Lag, LocationAvailability, LostRecord, LostSite,
     Measures, RecordsAtRisk, RemovedRecords, SideAvailability, SiteMeasures, SiteWrites,
-    realtime_lag,
+    missing_send_times, realtime_lag,
 };
 pub use verdict::{LogDetail, LogVerdict, evaluate};

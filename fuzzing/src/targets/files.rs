@@ -71,7 +71,7 @@ pub const RESULT_FILES: Target = Target {
     name: "result-files",
     seeds: || {
         let texts = [
-            r#"{"nth":1,"run":1,"configuration":"a","seed":7,"result":"passed","status":"valid","attempted":1,"acked":1,"lost_acked":0,"faults":1,"writes_unavailable_ms":0,"wall_ms":1,"run_rss_kib":1,"soak_rss_kib":1,"disk_bytes":1,"at_ms":1,"started_utc":"","replay":""}"#,
+            r#"{"nth":1,"run":1,"configuration":"a","seed":7,"result":"passed","valid":true,"attempted":1,"acked":1,"lost_acked":0,"faults":1,"unavailable_ms":0,"wall_ms":1,"run_rss_kib":1,"soak_rss_kib":1,"disk_bytes":1,"at_ms":1,"started_utc":"","replay":""}"#,
             r#"{"":[{"situations":["failover"],"plan":{"profile":"power","settings":["rate=100"],"parts":[{"label":"a","needs":[],"steps":[{"sleep":1}]}]}}]}"#,
             r#"{"nodes":{"n1":{"partitions":{"log-0":[[0,17,3]]},"n2":{"unreadable":["x"]}}}}"#,
             r#"{"file":"nodes/n1/broker.log","bytes":10,"crc32c":[7]}"#,

@@ -7,7 +7,7 @@ use plimsoll_checkers::history::History;
 use plimsoll_checkers::{AnyVerdict, Validity};
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::evidence::DiskEvidence;
-use plimsoll_report::text::text_if;
+use plimsoll_report::text::{join, text_if};
 use plimsoll_report::{Outcome, RunMeta, RunReport, Screen};
 use plimsoll_spec::options::Format;
 
@@ -65,17 +65,20 @@ impl CheckedHistory {
             let cause = report.write_html(path).err()?.source;
             Some(format!("cannot write {}: {cause}", path.display()))
         });
+        let assumptions = |screen: Screen| {
+            let strict = text_if(lacks_guarantees, NO_GUARANTEES);
+            strict + &self.caveat + &self.notes.text(screen.columns)
+        };
         CheckOutput {
             validity: report.verdict().valid(),
             outcome: report.outcome(),
             output: match (args.format, screen) {
                 (Format::Json, _) => self.notes.prepend_to(&(report.json() + "\n")),
                 (Format::Human | Format::Full, None) => report.headline(),
-                (Format::Human | Format::Full, Some(screen)) => {
-                    let strict = text_if(lacks_guarantees, NO_GUARANTEES);
-                    let notes = self.notes.text(screen.columns);
-                    report.terminal(screen) + &strict + &self.caveat + &notes
+                (Format::Human, Some(screen)) => {
+                    join([assumptions(screen), report.one_screen(screen)], "\n")
                 }
+                (Format::Full, Some(screen)) => report.terminal(screen) + &assumptions(screen),
             },
             html_error,
         }

@@ -59,8 +59,8 @@ pub enum Command {
     ///
     /// A scenario is a script of faults, which replaces the random faults of `plimsoll test`. It may set
     /// options too, and those on the command line override them. An incident gets the sites or the
-    /// consumer group that it needs, but keeps the short timers of a test. To measure its downtime with
-    /// Kafka's default timers, use `plimsoll audit --incident NAME`.
+    /// consumer group that it needs. Kafka and the clients keep their default timers, so the figures
+    /// predict production.
     #[command(after_help = examples::SCENARIO)]
     Scenario(ScenarioArgs),
     /// Is a cluster that is already running losing records?

@@ -36,9 +36,10 @@ pub fn assert_stopped_without(audit: &Value, rack: &str) {
     assert!(message.contains(&format!("site {rack} ")), "{message}");
 }
 
-fn with_status<'a>(audit: &'a Value, status: &str) -> Vec<&'a str> {
+fn with_validity(audit: &Value, valid: impl Into<Value>) -> Vec<&str> {
+    let valid = valid.into();
     let incidents = audit["incidents"].as_array().unwrap().iter();
-    let matching = incidents.filter(|incident| incident["status"] == status);
+    let matching = incidents.filter(|incident| incident["valid"] == valid);
     matching
         .map(|incident| incident["name"].as_str().unwrap())
         .collect()
@@ -50,7 +51,7 @@ fn nothing_waits_for_a_failover_that_one_broker_cannot_have() {
     let sandbox = Sandbox::new();
     let result = audit(&sandbox, &format!("{options} --out alone"), 1);
     for name in ["isolated-leader", "lagging-followers"] {
-        assert_eq!(incident(&result, name)["status"], "not-applicable");
+        assert_eq!(incident(&result, name)["result"], "not-applicable");
     }
     assert_eq!(
         incident(&result, "broker-crash")["result"],
@@ -66,10 +67,10 @@ fn the_verified_changes_make_the_whole_audit_pass() {
     let sandbox = Sandbox::new();
     let first = audit(&sandbox, &format!("{SIMULATED} --seed 2 --out first"), 1);
     assert_eq!(
-        with_status(&first, "failed"),
+        with_validity(&first, false),
         ["lagging-followers", "power-outage"]
     );
-    assert_eq!(with_status(&first, "inconclusive"), ["coordinator-loss"]);
+    assert_eq!(with_validity(&first, "unknown"), ["coordinator-loss"]);
     assert_eq!(
         first["changes"],
         json!({"eligible.leader.replicas.version": "1"})
@@ -108,7 +109,7 @@ fn the_verified_changes_make_the_whole_audit_pass() {
     let again = stdout_json(&sandbox.run(&format!("{line} --format json")));
     assert_eq!(
         (&again["result"], &again["lost_acked"]),
-        (&outage["result"], &outage["lost"])
+        (&outage["result"], &outage["lost_acked"])
     );
 
     let fixed = audit(
@@ -116,7 +117,7 @@ fn the_verified_changes_make_the_whole_audit_pass() {
         &format!("{SIMULATED} --seed 2 --elr --flush batch --skip coordinator-loss"),
         0,
     );
-    assert_eq!(with_status(&fixed, "survived").len(), 14);
+    assert_eq!(with_validity(&fixed, true).len(), 14);
 }
 
 #[test]
@@ -277,7 +278,7 @@ fn a_baseline_accepts_known_failures_but_not_new_ones() {
 fn a_system_without_leaders_is_audited_too() {
     let options = format!("{SIMULATED} --workload set --mode quorum --incident long-pause");
     assert_eq!(
-        with_status(&audit(&Sandbox::new(), &options, 0), "survived"),
+        with_validity(&audit(&Sandbox::new(), &options, 0), true),
         ["long-pause"]
     );
 }
@@ -335,7 +336,7 @@ fn an_interrupted_audit_is_incomplete_and_resumes_on_a_shared_cluster() {
 
     let first_line = log();
     let result = audit(&sandbox, "--resume audit/latest", 0);
-    assert_eq!(with_status(&result, "survived").len(), 3);
+    assert_eq!(with_validity(&result, true).len(), 3);
     assert!(log().starts_with(&first_line) && log().lines().count() == 3);
     let report = incident(&result, "rack-outage")["evidence"]
         .as_str()

@@ -23,7 +23,7 @@ fn assert_separates_the_settings(result: &Value) {
             .find(|entry| entry["label"] == label && entry["incident"] == incident)
             .unwrap()
     };
-    let lost = |label, incident| entry(label, incident)["lost"].as_u64().unwrap();
+    let lost = |label, incident| entry(label, incident)["lost_acked"].as_u64().unwrap();
     assert!(lost("acks=1", "broker-crash") > 0, "{result:#}");
     assert_eq!(lost("acks=all min-insync=2", "broker-crash"), 0);
     assert!(lost("acks=1", "isolated-leader") > 0, "{result:#}");
@@ -33,8 +33,10 @@ fn assert_separates_the_settings(result: &Value) {
     let strict = entry("acks=all min-insync=3", "broker-crash");
     assert_eq!(strict["failures"][0]["kind"], "writes-stopped");
     let unacknowledged = entry("acks=0", "forced-election");
-    assert!(unacknowledged["missing"].as_u64() > Some(0));
-    assert!(unacknowledged["lost"].is_null() && unacknowledged["write_downtime"]["ms"].is_null());
+    assert!(unacknowledged["missing_unacknowledged"].as_u64() > Some(0));
+    assert!(
+        unacknowledged["lost_acked"].is_null() && unacknowledged["write_downtime"]["ms"].is_null()
+    );
     assert_eq!(result["result"], "loss-permitted");
     assert_eq!(result["best"], json!(["acks=all min-insync=2"]));
     let headline = result["headline"].as_str().unwrap();
@@ -95,7 +97,7 @@ fn job_on_kafka_a_comparison_shows_that_only_acks_1_loses_records() {
     let result = compare(
         "--system kafka --acks 1,all --min-insync 2 --incident isolated-leader --rate 100 --partitions 2 --seed 1",
     );
-    let lost = |index: usize| result["results"][index]["lost"].as_u64();
+    let lost = |index: usize| result["results"][index]["lost_acked"].as_u64();
     assert!(lost(0) > Some(0), "{result:#}");
     assert_eq!(lost(1), Some(0), "{result:#}");
 }

@@ -319,9 +319,9 @@ fn an_incident_with_a_usage_error_does_not_let_an_audit_pass() {
     let output = Sandbox::new().run(line);
     assert_exit_code(&output, 2);
     let audit = stdout_json(&output);
-    let status = |name| &crate::audit::incident(&audit, name)["status"];
-    assert_eq!(status("rack-outage"), "not-applicable");
-    assert_eq!(status("coordinator-loss"), "inconclusive");
+    let incident = |name| crate::audit::incident(&audit, name);
+    assert_eq!(incident("rack-outage")["result"], "not-applicable");
+    assert_eq!(incident("coordinator-loss")["valid"], "unknown");
 }
 
 const LOSES_RECORDS: &str = "--simulate --bug ack-all-on-local-append --faults partition --fault-target leader --time-limit 10s --rate 50 --seed 3";

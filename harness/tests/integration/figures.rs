@@ -45,6 +45,74 @@ fn cut_for(seconds: u64, options: &str) -> Value {
 }
 
 #[test]
+fn a_comparison_names_the_metadata_age_that_ends_a_loss() {
+    let line = format!(
+        "compare --acks 1 --incident isolated-leader --client-config metadata.max.age.ms=2000,300000 {SIMULATED} --format json"
+    );
+    let result = stdout_json(&Sandbox::new().run(&line));
+    let fix = result["fix"].as_str().unwrap();
+    assert!(
+        fix.starts_with("With metadata.max.age.ms=2000, the loss ends"),
+        "{fix}"
+    );
+}
+
+#[test]
+fn a_comparison_never_recommends_a_weaker_setting_that_was_lucky() {
+    for (options, lucky) in [
+        ("--min-insync 1,2 --replication-factor 2", "min-insync=1"),
+        ("--unclean-elections=true,false", "unclean-elections=true"),
+    ] {
+        let line = format!("compare {options} --incident broker-crash {SIMULATED} --format json");
+        let result = stdout_json(&Sandbox::new().run(&line));
+        let best = result["best"].as_array().unwrap();
+        assert!(!best.contains(&lucky.into()), "{best:?}");
+    }
+}
+
+#[test]
+fn no_loss_is_measured_if_a_longer_sleep_would_make_it_larger() {
+    // A producer that is connected to a paused leader gets no error.
+    let pause = "{ sleep = '2s' }, { inject = 'pause', target = 'A' }, { sleep = '30s' }";
+    let lag =
+        "{ inject = 'partition', target = 'A', shape = 'isolate-one', plane = 'replication' },
+        { sleep = '1s' }, { inject = 'kill', target = 'A' }, { sleep = '6s' }";
+    for (steps, options, kind) in [
+        (pause, "--acks 0", "open"),
+        (lag, "--acks 0", "staged"),
+        (lag, "--workload set --mode primary-async", "staged"),
+    ] {
+        let loss = with_steps(steps, options)["figures"]["loss"].take();
+        assert_eq!(loss["kind"], kind, "{options}: {loss}");
+    }
+}
+
+#[test]
+fn a_store_without_a_majority_is_down_until_healed_and_one_with_a_majority_is_not() {
+    let store = "--mode raft --workload register";
+    let writes = cut_for(10, store)["figures"]["write_downtime"].take();
+    assert_eq!(writes["kind"], "measured", "{writes}");
+
+    let steps =
+        "{ inject = 'kill', target = 'A' }, { inject = 'kill', target = 'B' }, { sleep = '10s' }";
+    let writes = with_steps(steps, store)["figures"]["write_downtime"].take();
+    assert_eq!(writes["until"], "healed", "{writes}");
+}
+
+#[test]
+fn records_that_are_sent_without_acks_go_missing_until_a_cut_is_healed_but_not_after_a_crash() {
+    let cut = cut_for(10, "--acks 0")["figures"]["loss"].take();
+    assert_eq!(cut["kind"], "open", "{cut}");
+    assert_eq!(cut["limit"]["name"], "metadata.max.age.ms");
+
+    let crash = "{ inject = 'kill', target = 'A' }, { sleep = '10s' }";
+    let verdict = with_steps(crash, "--acks 0");
+    let loss = &verdict["figures"]["loss"];
+    assert_eq!(loss["kind"], "measured", "{loss}");
+    assert_eq!(loss["records"], verdict["missing_unacknowledged"]);
+}
+
+#[test]
 fn an_isolated_leader_loses_writes_at_the_same_rate_for_as_long_as_the_cut_lasts() {
     for seconds in [10, 20] {
         let verdict = cut_for(seconds, "--acks 1");

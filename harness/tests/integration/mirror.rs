@@ -15,11 +15,11 @@ fn a_mirror_catches_up_after_a_cut_and_loses_only_a_tail_with_its_primary() {
     let result = audit(&sandbox, &format!("{SIMULATED} {MIRRORED} --out audit"), 0);
     assert_eq!(result["incidents"].as_array().unwrap().len(), 2);
     let cut = incident(&result, "link-cut");
-    assert_eq!(cut["lost"], 0, "{cut:#}");
+    assert_eq!(cut["lost_acked"], 0, "{cut:#}");
     assert_eq!(cut["write_downtime"]["ms"], 0, "{cut:#}");
     let destroyed = incident(&result, "site-destroyed");
-    assert!(destroyed["lost"].as_u64() > Some(0), "{destroyed:#}");
-    assert_eq!(destroyed["lost"], destroyed["mirror"]["tail"]);
+    assert!(destroyed["lost_acked"].as_u64() > Some(0), "{destroyed:#}");
+    assert_eq!(destroyed["lost_acked"], destroyed["mirror"]["tail"]);
     assert!(destroyed["lost_ms"].as_u64().unwrap() < 1000);
 
     let page = read(&sandbox, "audit/latest/audit.html");

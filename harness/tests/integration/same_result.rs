@@ -19,8 +19,8 @@ const SHARED: &str =
 
 /// The JSON pointers to the acknowledged records, the lost ones and the write downtime.
 const RUN_KEYS: [&str; 3] = ["/acked", "/lost_acked", "/figures/write_downtime/ms"];
-const INCIDENT_KEYS: [&str; 3] = ["/acked", "/lost", "/write_downtime/ms"];
-const CSV_COLUMNS: [&str; 3] = ["acked", "lost", "write_downtime_ms"];
+const INCIDENT_KEYS: [&str; 3] = ["/acked", "/lost_acked", "/write_downtime/ms"];
+const CSV_COLUMNS: [&str; 3] = ["acked", "lost_acked", "write_downtime_ms"];
 /// A soak has the totals, which predict nothing.
 const TOTAL_KEYS: [&str; 3] = ["/acked", "/lost_acked", "/unavailable_ms"];
 const SOAK_KEYS: [&str; 3] = ["/acked", "/lost_acked", "/writes_unavailable_ms_max"];

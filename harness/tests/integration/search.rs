@@ -357,7 +357,7 @@ fn nightly_a_violation_fails_the_soak_if_it_occurs_while_a_permitted_loss_is_shr
     let log = dir.path().join("results/latest/runs.jsonl");
     let lines = std::fs::read_to_string(&log).unwrap();
     let disguised = lines
-        .replace("\"invalid\"", "\"permitted-loss\"")
+        .replace("\"valid\":false", "\"valid\":true")
         .replace("\"loss-forbidden\"", "\"loss-permitted\"")
         .replace("lost-write.log", "permitted-loss-one-node.log");
     std::fs::write(&log, disguised).unwrap();

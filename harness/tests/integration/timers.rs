@@ -53,7 +53,7 @@ fn nightly_an_audit_waits_for_the_default_request_timeout_of_java() {
     let line = "audit --client java --system kafka --incident isolated-leader --format json";
     let audit = stdout_json(&Sandbox::new().run(line));
     let incident = &audit["incidents"][0];
-    assert_eq!(incident["status"], "survived", "{audit}");
+    assert_eq!(incident["valid"], true, "{audit}");
     assert!(
         incident["write_downtime"]["ms"].as_u64() > Some(25_000),
         "{audit}"

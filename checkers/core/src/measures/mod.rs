@@ -5,5 +5,5 @@ mod outages;
 mod topic_outages;
 
 pub use latency::{Latency, LatencyHistogram};
-pub use outages::{MIN_OUTAGE_NS, OutageTracker, Spans};
+pub use outages::{MIN_OUTAGE_NS, OutageTracker, Outages, PartitionOutages, Spans};
 pub use topic_outages::TopicOutages;

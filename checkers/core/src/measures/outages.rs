@@ -8,6 +8,8 @@
 //! The wait for the first success is startup time (connections, metadata, JVM warm-up). It counts
 //! only from the first fault on, unless no request ever succeeds.
 
+use std::collections::BTreeMap;
+
 use crate::timeline::FaultWindow;
 
 /// Shorter waits are latency, not unavailability.
@@ -15,6 +17,27 @@ pub const MIN_OUTAGE_NS: u64 = 500_000_000;
 
 /// Outages (from, to) in nanoseconds, in order.
 pub type Spans = Vec<(u64, u64)>;
+
+/// The outages of each partition that could have had one. A store without partitions has a single entry.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct PartitionOutages(pub BTreeMap<String, Spans>);
+
+impl PartitionOutages {
+    /// Returns the largest total downtime of a partition in milliseconds, or `None` if there is no partition.
+    pub fn worst_ms(&self) -> Option<u64> {
+        let total_ns = |spans: &Spans| spans.iter().map(|(from, to)| to - from).sum::<u64>();
+        Some(self.0.values().map(total_ns).max()? / 1_000_000)
+    }
+}
+
+/// When writes and reads were not served.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Outages {
+    /// The times in which writes were attempted and none succeeded.
+    pub writes: PartitionOutages,
+    /// The same for reads. For a consumer group, the times in which input waited for a commit.
+    pub reads: PartitionOutages,
+}
 
 /// Tracks the outages of one kind of request to one partition.
 #[derive(Debug, Clone, Default)]

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{Counts, Totals, Validity};
 use crate::coverage::{Conclusion, NotTested};
 use crate::finding::{Anomaly, Finding, LISTED_IN_JSON, Permitted, serialize_first};
+use crate::measures::Outages;
 
 /// The result of checking for one anomaly.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,6 +62,9 @@ pub struct Verdict<D> {
     /// Counts, availability and latency that mean the same for every workload.
     #[serde(flatten)]
     pub totals: Totals,
+    /// The outages that the totals add up. It is empty for a log, whose detail has them, and for a mirror.
+    #[serde(skip)]
+    pub outages: Outages,
     /// Further counts, under Jepsen's names.
     pub counts: Counts,
     /// The workload-specific fields.
@@ -92,6 +96,7 @@ impl<D> Verdict<D> {
             findings: Vec::new(),
             findings_omitted: 0,
             totals: Totals::default(),
+            outages: Outages::default(),
             counts: Counts::default(),
             detail,
             seed: None,
@@ -99,6 +104,13 @@ impl<D> Verdict<D> {
             replay: None,
             checked_anomalies: Vec::new(),
         }
+    }
+
+    /// Sets the outages, and the totals of downtime that follow from them.
+    pub fn set_outages(&mut self, outages: Outages) {
+        self.totals.unavailable_ms = outages.writes.worst_ms();
+        self.totals.reads_unavailable_ms = outages.reads.worst_ms();
+        self.outages = outages;
     }
 
     /// Returns the overall result.

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use plimsoll_checkers_core::history::Outcome;
+use plimsoll_checkers_core::history::{History, Outcome};
+use plimsoll_checkers_core::timeline::Timeline;
 use serde::Serialize;
 
 use super::Measures;
@@ -54,6 +55,23 @@ pub(super) fn count(facts: &Facts<'_>) -> Measures {
     measures
 }
 
+/// Returns when the records that are missing were sent with acks=0, by partition and in order. The times are
+/// nanoseconds since the start of the run.
+pub fn missing_send_times(history: &History, timeline: &Timeline) -> Vec<(String, Vec<u64>)> {
+    let facts = Facts::new(history, timeline);
+    let times = |partition: &Partition<'_>| {
+        let missing = (partition.sends.iter()).filter(|send| has_gone_missing(partition, send));
+        let sent_ns = missing.map(|send| facts.op(send.invoke).time);
+        (partition.key.to_owned(), sent_ns.collect())
+    };
+    facts.partitions.iter().map(times).collect()
+}
+
+/// Returns whether `send` was made with acks=0, and is not in the final logs.
+fn has_gone_missing(partition: &Partition<'_>, send: &Send) -> bool {
+    (send.outcome, send.acks) == (Outcome::Ok, Some(0)) && partition.is_missing(send, None)
+}
+
 fn count_send(
     partition: &Partition<'_>,
     send: &Send,
@@ -65,7 +83,7 @@ fn count_send(
     match (send.outcome, send.acks) {
         (Outcome::Ok, Some(0)) => {
             measures.unacknowledged += 1;
-            measures.missing_unacknowledged += u64::from(partition.is_missing(send, None));
+            measures.missing_unacknowledged += u64::from(has_gone_missing(partition, send));
         }
         (Outcome::Ok, _) => {
             measures.acked += 1;

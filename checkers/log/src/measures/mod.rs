@@ -23,6 +23,7 @@ pub use at_risk::RecordsAtRisk;
 pub(crate) use availability::{Access, AvailabilityTracker, Request};
 pub use availability::{Availability, Downtime, LocationAvailability};
 pub use counts::RemovedRecords;
+pub use counts::missing_send_times;
 pub(crate) use fault_coverage::fault_coverage;
 pub use lost::LostRecord;
 pub(crate) use lost::{covered_ms, list as list_lost, lost_ms};

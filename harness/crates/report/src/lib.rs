@@ -41,6 +41,7 @@ pub mod setting_labels;
 pub mod sites;
 pub mod soak_chart;
 mod stalls;
+mod summary;
 mod tested_system;
 #[cfg(test)]
 mod tests;
@@ -55,5 +56,6 @@ pub use outcome::{Effect, Outcome};
 pub use render::Screen;
 pub use run::{RunReport, WriteError, decide_outcome};
 pub use stalls::Stalls;
+pub use summary::RunSummary;
 pub use tested_system::TestedSystem;
 pub use timers::{ChangedTimers, RAW_CLIENT_TIMER, RAW_CONSUMER_TIMER, RAW_PRODUCER_TIMER};

@@ -131,6 +131,8 @@ pub enum Outcome {
     Permitted(Effect),
     /// Everything that applies was tested, and nothing was found.
     Passed,
+    /// The scenario cannot happen to the subject, as a failover cannot to a single broker.
+    NotApplicable,
 }
 
 impl Outcome {
@@ -149,7 +151,7 @@ impl Outcome {
         forbidden
             .chain(without_effect)
             .chain(permitted)
-            .chain([Self::Passed])
+            .chain([Self::Passed, Self::NotApplicable])
     }
 
     /// Returns the outcome that the verdict of a run shows. A violation stands even if the run did not end.
@@ -217,7 +219,9 @@ impl Outcome {
     pub fn status(self) -> Status {
         match self {
             Self::Forbidden(_) | Self::CanaryMissed => Status::Invalid,
-            Self::HarnessFailed | Self::Incomplete | Self::Inconclusive => Status::Unknown,
+            Self::HarnessFailed | Self::Incomplete | Self::Inconclusive | Self::NotApplicable => {
+                Status::Unknown
+            }
             Self::UnconfirmedFindings | Self::KnownFindings | Self::Permitted(_) => {
                 Status::Permitted
             }
@@ -248,6 +252,7 @@ impl fmt::Display for Outcome {
             Self::KnownFindings => out.write_str("known findings"),
             Self::Permitted(effect) => write!(out, "{}, permitted", effect.name()),
             Self::Passed => out.write_str("passed"),
+            Self::NotApplicable => out.write_str("not applicable"),
         }
     }
 }

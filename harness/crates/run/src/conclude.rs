@@ -13,16 +13,9 @@ use plimsoll_engine::runner::real::stop;
 use plimsoll_report::evidence::DiskEvidence;
 use plimsoll_report::text::join;
 use plimsoll_report::{Outcome, RunMeta, RunReport, Screen, say};
-use plimsoll_spec::options::{Format, Key};
+use plimsoll_spec::options::Format;
 
-use crate::client_facts::ClientFacts;
 use crate::context::Run;
-use crate::injected::InjectedFaults;
-use crate::measure::{ScenarioMeasures, fault_kinds};
-use crate::report_settings::{applies, settings};
-use crate::resolved::ClusterFacts;
-use crate::result::Finished;
-use crate::site_map::site_map;
 use crate::streamed::check_if_large;
 
 /// Receives a report once its files are complete.
@@ -107,6 +100,10 @@ fn publish(
         .seal()
         .context("writing the run's manifest")?;
     deliver(history, &report)?;
+    let text = |screen| match run.options.format {
+        Format::Full => report.terminal(screen),
+        Format::Human | Format::Json => report.one_screen(screen),
+    };
     match run.options.format {
         Format::Json => {
             let json = report.json();
@@ -114,54 +111,11 @@ fn publish(
                 .context("writing the verdict to stdout")?;
         }
         // The responses of `plimsoll up` are on stdout.
-        _ if run.options.workload.is_external() => {
-            say::raw(report.terminal(Screen::stderr()).trim_end());
-        }
-        // The result of a watch is in its tables of topics and groups.
-        Format::Human if !run.effective.is_watching() => {
-            say::result(report.one_screen(Screen::stdout()).trim_end());
-        }
-        Format::Human | Format::Full => say::result(report.terminal(Screen::stdout()).trim_end()),
+        _ if run.options.workload.is_external() => say::raw(text(Screen::stderr()).trim_end()),
+        Format::Human | Format::Full => say::result(text(Screen::stdout()).trim_end()),
     }
     let is_interrupted = report.outcome() == Outcome::Incomplete;
     Ok(Exit::from_validity(verdict.valid()).unless_interrupted(is_interrupted))
-}
-
-pub fn finished(
-    run: Run<'_>,
-    history: &History,
-    report: &RunReport<'_>,
-) -> anyhow::Result<Box<Finished>> {
-    let timeline = report.timeline();
-    let upgrade = run.cluster.system.upgrade.as_ref();
-    Ok(Box::new(Finished {
-        verdict: serde_json::from_str(&report.json())?,
-        outcome: report.outcome(),
-        figures: report.figures().clone(),
-        headline: report.headline(),
-        dir: run.record.dir.path().to_owned(),
-        cause: report.cause(),
-        tested_system: report.tested_system(),
-        system_version: run.cluster.system.version.clone(),
-        upgrade_version: upgrade.map(|upgrade| upgrade.version.clone()),
-        client: ClientFacts::new(run),
-        examples: report.verdict().explain(history),
-        facts: ClusterFacts::new(run),
-        site_map: site_map(run, history, timeline),
-        timeline: report.small_timeline(),
-        tests_application: applies(run, Key::Expect),
-        tests_producer: applies(run, Key::Idempotent),
-        settings: settings(run).into_iter().collect(),
-        services: run.cluster.services.clone(),
-        missing_features: history.observations().map(|(_, feature)| feature).collect(),
-        situations: crate::situation::reached(history),
-        fault_kinds: fault_kinds(history, &timeline.faults),
-        injected: InjectedFaults::new(&timeline.faults),
-        scenario: run
-            .spec
-            .ends_with_last_step()
-            .then(|| ScenarioMeasures::new(history, &timeline.faults, report)),
-    }))
 }
 
 fn most_common_send_error(history: &History) -> Option<&str> {

@@ -12,10 +12,11 @@ use plimsoll_report::progress::Activity;
 use plimsoll_spec::RunSpec;
 
 use crate::components::{Components, WorkloadFactory};
-use crate::conclude::{conclude, finished};
+use crate::conclude::conclude;
 use crate::context::{Run, RunRecord};
 use crate::deadline::Deadline;
 use crate::failure::report_failure;
+use crate::finished::FinishedRun;
 use crate::follow_up::run_follow_up;
 use crate::header::{header, write_test_files};
 use crate::job::Job;
@@ -66,7 +67,8 @@ impl Executor<'_> {
                 checkers,
                 &|history, report| match &self.job.results {
                     Some(file) => {
-                        RunResult::Finished(finished(run, history, report)?).append_to(file)
+                        let finished = FinishedRun::new(run, history, report)?;
+                        RunResult::Finished(Box::new(finished)).append_to(file)
                     }
                     None => Ok(()),
                 },

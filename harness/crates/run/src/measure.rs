@@ -10,7 +10,7 @@ use plimsoll_checkers::history::events::{
 use plimsoll_checkers::{FaultWindow, Latency, quantile};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::schedule::script::NodeGroup;
-use plimsoll_report::RunReport;
+use plimsoll_report::{Outcome, RunReport};
 use serde::{Deserialize, Serialize};
 
 use crate::speed::{self, SpeedSample};
@@ -20,7 +20,7 @@ const MS: u64 = 1_000_000;
 const LATENCY_WINDOW_NS: u64 = 3000 * MS;
 
 /// What a scenario's faults cost. `None` means not measured.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ScenarioMeasures {
     /// The latency of writes shortly before the first fault.
     pub healthy_latency_ms: Latency,
@@ -39,9 +39,9 @@ pub struct ScenarioMeasures {
     pub incident_ms: u64,
     /// What a step waited for in vain, although no fault was left.
     pub stall: Option<Stall>,
-    /// The last exit of the first node that could not start again.
+    /// Why the records could not be read in the end, if a node that they need could not start again.
     #[serde(default)]
-    pub failed_restart: Option<NodeExit>,
+    pub fatal_exit: Option<String>,
     /// Whether a node could not start again because a `wipe` had left it with an empty disk.
     pub is_wipe_fatal: bool,
     /// The time from the first step that did more than wait until the cluster had recovered.
@@ -70,10 +70,7 @@ impl ScenarioMeasures {
             stalled_rack: stalled_rack(history),
             incident_ms: until_recovery_ms(history, first_fault_ns(history)),
             active_ms: until_recovery_ms(history, first_action_ns(history)),
-            failed_restart: history
-                .observations::<NodeExit>()
-                .map(|(_, exit)| exit)
-                .find(|exit| exit.next == AfterExit::GaveUp),
+            fatal_exit: fatal_exit(history, report),
             is_wipe_fatal: is_wipe_fatal(history, faults),
             step_ends: history
                 .observations::<StepDone>()
@@ -97,6 +94,14 @@ impl ScenarioMeasures {
         let (number, _) = steps.find(|(_, (_, end))| *end >= index)?;
         number.checked_sub(1)
     }
+}
+
+fn fatal_exit(history: &History, report: &RunReport<'_>) -> Option<String> {
+    let is_unread =
+        report.outcome() == Outcome::Inconclusive && report.verdict().totals().lost_acked.is_none();
+    let mut exits = history.observations::<NodeExit>();
+    let (_, exit) = exits.find(|(_, exit)| exit.next == AfterExit::GaveUp)?;
+    is_unread.then(|| format!("{} did not start again: {}", exit.node, exit.cause))
 }
 
 fn took_effect(history: &History, faults: &[FaultWindow]) -> BTreeMap<usize, bool> {

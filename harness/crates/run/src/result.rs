@@ -1,35 +1,23 @@
 //! What a child run returns to its parent.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context, anyhow};
-use plimsoll_checkers::StoredVerdict;
-use plimsoll_checkers::clients::library_causes::ExampleFinding;
 use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_engine::exit::error_chain;
 use plimsoll_engine::usage::{Culprits, NotApplicable, Unsupported, UsageError};
-use plimsoll_report::comparison::SmallTimeline;
-use plimsoll_report::figures::Figures;
-use plimsoll_report::sites::SiteMap;
-use plimsoll_report::{Outcome, TestedSystem};
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::client_facts::ClientFacts;
-use crate::injected::InjectedFaults;
-use crate::measure::ScenarioMeasures;
-use crate::resolved::ClusterFacts;
-use crate::situation::Situation;
+use crate::finished::FinishedRun;
 
 /// How one test ended. An error has its reason and the names of its [`Culprits`], if they are known.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RunResult {
     /// The test has a verdict.
-    Finished(Box<Finished>),
+    Finished(Box<FinishedRun>),
     /// The cluster does not support the test's faults or workload, for this reason.
     Unsupported(String, Vec<String>),
     /// The test's faults cannot happen to the subject, for this reason.
@@ -38,68 +26,6 @@ pub enum RunResult {
     Usage(String, Vec<String>),
     /// The harness failed, or the child timed out or crashed.
     Failed(String, Vec<String>),
-}
-
-/// The results of a test that has a verdict.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Finished {
-    /// The contents of `verdict.json`.
-    pub verdict: serde_json::Value,
-    /// The result that the run's report shows.
-    pub outcome: Outcome,
-    /// The loss and the downtime, with what ended them.
-    pub figures: Figures,
-    /// The first sentence of the report. Only for display.
-    pub headline: String,
-    /// The run directory.
-    pub dir: PathBuf,
-    /// The cause that the report gives. Only for display.
-    pub cause: String,
-    /// The system with its settings, as the report names it.
-    pub tested_system: TestedSystem,
-    /// The system's version. Empty if it is unknown.
-    pub system_version: String,
-    /// The version that the scenario upgrades nodes to, if it does.
-    pub upgrade_version: Option<String>,
-    /// The client library, if there was one.
-    pub client: Option<ClientFacts>,
-    /// One example of each distinct violation.
-    pub examples: Vec<ExampleFinding>,
-    /// The settings that were in force.
-    pub facts: ClusterFacts,
-    /// The nodes and replicas of each site, if the cluster has sites.
-    pub site_map: Option<SiteMap>,
-    /// The faults and writes over time, for a page that shows many runs.
-    pub timeline: SmallTimeline,
-    /// Whether the subject is the user's application.
-    pub tests_application: bool,
-    /// Whether the producer's options apply. The input of a consumer group is written without them.
-    pub tests_producer: bool,
-    /// The settings that the run's report lists, by [label](crate::setting_label). Only for display.
-    pub settings: BTreeMap<String, String>,
-    /// The prefix of Kafka's variables in each compose service that has any.
-    pub services: BTreeMap<String, String>,
-    /// The features that clients requested and the built-in broker does not implement.
-    pub missing_features: BTreeSet<MissingFeature>,
-    /// The situations that the run reached.
-    pub situations: BTreeSet<Situation>,
-    /// Whether each requested kind of random fault was injected.
-    pub fault_kinds: BTreeMap<String, bool>,
-    /// The faults that happened.
-    pub injected: InjectedFaults,
-    /// Present if a scenario with steps ran.
-    pub scenario: Option<ScenarioMeasures>,
-}
-
-impl Finished {
-    /// Returns the verdict. `T` is the workload detail that the caller needs.
-    ///
-    /// # Errors
-    /// If the verdict does not have that detail.
-    pub fn verdict<T: Serialize + DeserializeOwned>(&self) -> anyhow::Result<StoredVerdict<T>> {
-        StoredVerdict::deserialize(&self.verdict)
-            .map_err(|error| anyhow!("cannot parse the verdict: {error}"))
-    }
 }
 
 impl RunResult {
@@ -134,7 +60,7 @@ impl RunResult {
     ///
     /// # Errors
     /// The reason that there is no verdict.
-    pub fn finished(self) -> anyhow::Result<Box<Finished>> {
+    pub fn finished(self) -> anyhow::Result<Box<FinishedRun>> {
         match self {
             Self::Finished(finished) => Ok(finished),
             Self::Unsupported(why, _)

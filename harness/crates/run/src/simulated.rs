@@ -11,9 +11,7 @@ use plimsoll_checkers::history::{Header, History, Observation, Op};
 use plimsoll_checkers::key_value::{StoreOptions, StoreVerdict, check_store};
 use plimsoll_checkers::stream::{Accuracy, LogStream};
 use plimsoll_checkers::timeline::Timeline;
-use plimsoll_checkers::{
-    Anomaly, AnyVerdict, Finding, LogVerdict, LossCause, Totals, check, evaluate,
-};
+use plimsoll_checkers::{AnyVerdict, Finding, LogVerdict, LossCause, check, evaluate};
 use plimsoll_clusters::{BoundWorkload, Cluster, Effective, Observer, ResolvedSystem, Simulator};
 use plimsoll_engine::panics::catch_panic;
 use plimsoll_engine::run_dir::RunDir;
@@ -21,7 +19,7 @@ use plimsoll_engine::runner::HarnessError;
 use plimsoll_engine::runner::simulated::Journal;
 use plimsoll_engine::usage::usage_error;
 use plimsoll_nemesis::schedule::script::Step;
-use plimsoll_report::{Outcome, Stalls, decide_outcome};
+use plimsoll_report::{RunSummary, Stalls, decide_outcome};
 use plimsoll_spec::RunSpec;
 
 use crate::context::{Run, RunRecord};
@@ -34,16 +32,10 @@ use crate::situation::{Situation, Tracker, reached};
 use crate::workloads;
 
 /// The result of a simulation whose history is discarded.
-pub struct RunSummary {
-    /// Counts of acknowledged, lost and unverified writes.
-    pub totals: Totals,
-    /// The result that the run's report would show. If the harness failed or a broker panicked in a
-    /// simulation, that indicates a bug.
-    pub outcome: Outcome,
-    /// Why the run is inconclusive, or why the harness failed. Otherwise it is empty.
-    pub reason: String,
-    /// The anomalies that violate the guarantees.
-    pub forbidden: Vec<Anomaly>,
+#[derive(Default)]
+pub struct SimulatedRun {
+    /// What the run found. If the harness failed or a broker panicked in a simulation, that indicates a bug.
+    pub summary: RunSummary,
     /// The system's name and version.
     pub system: String,
     /// The situations that the run reached.
@@ -135,11 +127,11 @@ impl<'a> Simulation<'a> {
         Ok((history, verdict))
     }
 
-    /// Simulates and checks any workload. A panic or a harness failure becomes [`Outcome::HarnessFailed`].
+    /// Simulates and checks any workload. A panic or a harness failure becomes a summary without a verdict.
     ///
     /// # Errors
     /// If the run cannot be set up or its history is malformed.
-    pub fn summarize(&self, observer: Observer<'_>) -> anyhow::Result<RunSummary> {
+    pub fn summarize(&self, observer: Observer<'_>) -> anyhow::Result<SimulatedRun> {
         let check = || {
             if self
                 .effective
@@ -158,23 +150,15 @@ impl<'a> Simulation<'a> {
             Ok(Err(error)) => error.downcast::<HarnessError>()?.0,
             Err(panic) => format!("it panicked: {panic}"),
         };
-        Ok(RunSummary {
-            totals: Totals::default(),
-            outcome: Outcome::HarnessFailed,
-            reason,
-            forbidden: Vec::new(),
+        Ok(SimulatedRun {
+            summary: RunSummary::harness_failure(reason),
             system: self.simulator.info().title.clone(),
-            situations: BTreeSet::new(),
-            fault_kinds: BTreeMap::new(),
-            injected: InjectedFaults::default(),
-            causes: Vec::new(),
-            guarantees: None,
-            violations: Vec::new(),
+            ..SimulatedRun::default()
         })
     }
 
     /// Checks the operations as they occur.
-    fn check_log(&self, observer: Observer<'_>) -> anyhow::Result<RunSummary> {
+    fn check_log(&self, observer: Observer<'_>) -> anyhow::Result<SimulatedRun> {
         let canceled = observer.canceled;
         let (workload, header) = self.workload()?;
         let requested = header.fault_kinds.clone();
@@ -201,7 +185,7 @@ impl<'a> Simulation<'a> {
         };
         let faults = verdict.measures.fault_windows.iter();
         let faults = Vec::from_iter(faults.map(|measures| measures.window.clone()));
-        Ok(RunSummary {
+        Ok(SimulatedRun {
             fault_kinds: injected_kinds(&requested, &faults),
             injected: InjectedFaults::new(&faults),
             causes: verdict.measures.causes.clone(),
@@ -211,11 +195,11 @@ impl<'a> Simulation<'a> {
     }
 
     /// Keeps the history in memory, because key-value workloads have no streaming checker.
-    fn check_key_value(&self, observer: Observer<'_>) -> anyhow::Result<RunSummary> {
+    fn check_key_value(&self, observer: Observer<'_>) -> anyhow::Result<SimulatedRun> {
         let history = self.record_history(observer)?;
         let timeline = Timeline::new(&history);
         let verdict = check_store(&history, &timeline, &StoreOptions::default())?;
-        Ok(RunSummary {
+        Ok(SimulatedRun {
             fault_kinds: fault_kinds(&history, &timeline.faults),
             injected: InjectedFaults::new(&timeline.faults),
             ..self.summarize_verdict(&verdict.into(), history.ops(), reached(&history))
@@ -228,19 +212,14 @@ impl<'a> Simulation<'a> {
         verdict: &AnyVerdict,
         ops: &[Op],
         situations: BTreeSet<Situation>,
-    ) -> RunSummary {
-        RunSummary {
-            totals: *verdict.totals(),
-            outcome: decide_outcome(verdict, &Stalls::find(ops), verdict.stopped().is_some()),
-            reason: verdict.reason().unwrap_or_default().to_owned(),
-            forbidden: verdict.violations().to_vec(),
+    ) -> SimulatedRun {
+        let result = decide_outcome(verdict, &Stalls::find(ops), verdict.stopped().is_some());
+        SimulatedRun {
+            summary: RunSummary::of_verdict(verdict, result),
             system: self.simulator.info().title.clone(),
             situations,
-            fault_kinds: BTreeMap::new(),
-            injected: InjectedFaults::default(),
-            causes: Vec::new(),
-            guarantees: None,
             violations: distinct_violations(verdict.findings()),
+            ..SimulatedRun::default()
         }
     }
 

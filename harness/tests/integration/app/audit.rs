@@ -14,13 +14,12 @@ fn finds_a_commit_ahead_of_the_work_and_passes_the_fix() {
     let sandbox = Sandbox::new();
     // The first audit records the control runs, and the second reuses them. In the other order, they
     // would have early commits, which the fix could not pass without a crash at one.
-    for (mode, options, code, status) in [
-        ("commit-last", "--out first", 0, "survived"),
+    for (mode, options, code) in [
+        ("commit-last", "--out first", 0),
         (
             "commit-first",
             "--set control-runs=first/latest/control-runs/control-runs.json",
             1,
-            "failed",
         ),
     ] {
         let line = format!(
@@ -28,7 +27,7 @@ fn finds_a_commit_ahead_of_the_work_and_passes_the_fix() {
         );
         let app = example(&sandbox, "consumer-app.py", mode, "0.05");
         let audit = verdict(sandbox.command(&line).args(["--app", &app]), code);
-        assert_eq!(audit["incidents"][0]["status"], status, "{audit}");
+        assert_eq!(audit["incidents"][0]["valid"], code == 0, "{audit}");
         let cause = &audit["findings"][0]["example"]["kind"];
         assert_eq!(cause == "committed-before-work", code == 1, "{audit}");
         assert!(
@@ -55,7 +54,7 @@ fn job_on_kafka_an_audit_fails_an_application_only_if_it_commits_before_its_work
 
     let fixed = example(&sandbox, "consumer-app.py", "commit-last", "0.05");
     let audit = verdict(sandbox.command(line).args(["--app", &fixed]), 0);
-    assert_eq!(audit["incidents"][0]["status"], "survived", "{audit}");
+    assert_eq!(audit["incidents"][0]["valid"], true, "{audit}");
 }
 
 #[test]

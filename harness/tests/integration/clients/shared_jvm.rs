@@ -150,7 +150,7 @@ fn a_run_uses_the_shared_jvm_and_fails_without_a_finding_once_that_is_dead() {
         child.run_one(command, &AtomicBool::new(false)).unwrap()
     };
     match run() {
-        RunResult::Finished(run) => assert_eq!(run.outcome, plimsoll_report::Outcome::Passed),
+        RunResult::Finished(run) => assert_eq!(run.result, plimsoll_report::Outcome::Passed),
         _ => panic!("the run did not finish"),
     }
     let mut session = jvm.session("orphan", "127.0.0.1:1");

@@ -33,12 +33,12 @@ fn await_runs(dir: &Path, condition: impl Fn(&[Value]) -> bool) -> Vec<Value> {
 }
 
 fn has_passed_a_fault(run: &Value) -> bool {
-    run["status"] == "valid" && run["request_faults"]["met_count"].as_u64() > Some(0)
+    run["valid"] == true && run["request_faults"]["met_count"].as_u64() > Some(0)
 }
 
 fn has_lost_its_broker(run: &Value) -> bool {
-    let reason = run["finding"].as_str().unwrap_or_default();
-    run["status"] == "harness-failure" && reason.contains("the warm broker failed")
+    let reason = run["reason"].as_str().unwrap_or_default();
+    run["result"] == "harness-failed" && reason.contains("the warm broker failed")
 }
 
 #[test]

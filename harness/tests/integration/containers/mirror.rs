@@ -87,7 +87,7 @@ fn nightly_an_audit_finds_mirror_maker_and_measures_each_incident() {
         "site-destroyed",
         "group-failover",
     ] {
-        assert_eq!(incident(&audit, name)["status"], "survived", "{audit:#}");
+        assert_eq!(incident(&audit, name)["valid"], true, "{audit:#}");
     }
     for (name, path) in [
         ("site-destroyed", "/mirror/writes_resumed_ms"),
@@ -133,10 +133,10 @@ fn nightly_another_mirror_fails_only_with_a_defect() {
     assert!(compose.contains(mirror_maker));
     for (defect, name, code, text) in [
         ("none", "retention-gap", 0, "now begins at"),
-        ("none", "mirror-crash", 0, "survived"),
+        ("none", "mirror-crash", 0, r#""valid":true"#),
         ("silent-gap", "retention-gap", 1, "without a warning"),
         ("lag-only", "retention-gap", 2, "has lost ground"),
-        ("early-commit", "mirror-crash", 1, "violation"),
+        ("early-commit", "mirror-crash", 1, r#""kind":"violation""#),
     ] {
         let mirror = format!(r#""/mmlibs:/mmlibs/*", "SimpleMirror", "{defect}""#);
         fixture.write("compose.yml", &compose.replace(mirror_maker, &mirror));

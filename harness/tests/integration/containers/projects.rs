@@ -78,11 +78,11 @@ fn nightly_one_broker_is_not_awaited_and_its_unused_volume_is_put_to_use() {
     let result = audit(&fixture, "", 1);
     assert_eq!(result["settings"]["like_topic"]["name"], "orders");
     for name in ["long-pause", "isolated-leader", "controller-loss"] {
-        assert_eq!(incident(&result, name)["status"], "not-applicable");
+        assert_eq!(incident(&result, name)["result"], "not-applicable");
     }
     let incidents = result["incidents"].as_array().unwrap();
     assert!(
-        incidents.iter().all(|it| it["status"] != "inconclusive"),
+        incidents.iter().all(|it| it["valid"] != "unknown"),
         "{result:#}"
     );
     let crash = incident(&result, "broker-crash");
@@ -111,11 +111,7 @@ fn nightly_zookeeper_has_storage_incidents_with_any_restart_policy() {
         let services = format!("services: {{kafka: {restart}, zookeeper: {restart}}}");
         fixture.write("compose.override.yaml", &services);
         let result = audit(&fixture, "--incident full-disk,power-outage --no-reruns", 1);
-        assert_eq!(
-            incident(&result, "full-disk")["status"],
-            "survived",
-            "{result:#}"
-        );
+        assert_eq!(incident(&result, "full-disk")["valid"], true, "{result:#}");
         assert_eq!(
             incident(&result, "power-outage")["result"],
             "loss-permitted",

@@ -106,7 +106,7 @@ fn violation_fails_the_soak_and_keeps_the_run_directory() {
     assert_eq!(output.status.code(), Some(1), "{message}");
     let dir = sandbox.results().join("latest");
     let line = lines(&dir).pop().unwrap();
-    assert_eq!(line["status"], "invalid", "{message}");
+    assert_eq!(line["valid"], false, "{message}");
     assert_eq!(line["result"], "loss-forbidden", "{message}");
     let kept = dir.join(line["dir"].as_str().unwrap());
     for name in [

@@ -4,7 +4,7 @@ mod incomplete;
 
 use std::path::Path;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::binary::{plimsoll, printed};
 
@@ -64,12 +64,6 @@ fn assert_sums(summary: &Value, verdicts: &[Value], names: &[&str]) {
     }
 }
 
-/// Returns the counts of a comparison's entry under the names that a verdict has for them.
-fn counts(entry: &Value) -> Value {
-    json!({ "runs": entry["runs"], "acked": entry["acked"], "lost_acked": entry["lost"],
-        "duplicates": entry["duplicated"] })
-}
-
 fn entry_verdicts(comparison: &Path, entry: &Value) -> Vec<Value> {
     let read = |dir: &Value| {
         let json = std::fs::read(comparison.join(text(dir)).join("verdict.json"));
@@ -104,26 +98,28 @@ fn compare_soak_merge_and_check_report_the_losses_of_their_runs() {
         let (lossy, safe) = (&compared["results"][0], &compared["results"][1]);
         let names = ["acked", "lost_acked", "duplicates"];
         for entry in [lossy, safe] {
-            assert_sums(
-                &counts(entry),
-                &entry_verdicts(&dir.join("c/latest"), entry),
-                &names,
-            );
-            assert!(entry["latency_p99_ms"].is_number(), "{entry:#}");
+            assert_sums(entry, &entry_verdicts(&dir.join("c/latest"), entry), &names);
+            assert!(entry["latency_ms"]["p99"].is_number(), "{entry:#}");
             assert_eq!(
-                entry["duplicated"].is_null(),
+                entry["duplicates"].is_null(),
                 matches!(workload, "register" | "counter")
             );
         }
-        assert!(lossy["lost"].as_u64() > Some(0), "{lossy:#}");
-        assert_eq!(safe["lost"], 0);
-        assert!(safe["write_downtime"]["kind"] == "open", "{safe:#}");
+        assert!(lossy["lost_acked"].as_u64() > Some(0), "{lossy:#}");
+        assert_eq!(safe["lost_acked"], 0);
+        assert!(safe["unavailable_ms"].as_u64() > Some(0), "{safe:#}");
+        let kind = if workload == "log" {
+            "open"
+        } else {
+            "measured"
+        };
+        assert_eq!(safe["write_downtime"]["kind"], kind, "{safe:#}");
         let headline = compared["headline"].as_str().unwrap();
         assert!(headline.starts_with("1 of 2 configurations lost records"));
 
         let verdicts = entry_verdicts(&dir.join("c/latest"), lossy);
         assert_sums(
-            &counts(&merged(dir, &format!("compare {options}"), 0)["results"][0]),
+            &merged(dir, &format!("compare {options}"), 0)["results"][0],
             &verdicts,
             &names,
         );
@@ -248,7 +244,7 @@ fn cap_does_not_call_lossy_writes_cp() {
     let line = "test --scenario results/latest/cuts.toml --simulate --seed 1 --mode primary-async --set reads=local --out again";
     let verdict = run(dir.path(), line, 0);
     assert!(verdict["lost_acked"].as_u64() > Some(0));
-    assert_eq!(lossy["figures"]["lost"], verdict["lost_acked"]);
+    assert_eq!(lossy["figures"]["run"]["lost_acked"], verdict["lost_acked"]);
 }
 
 #[test]

@@ -8,12 +8,12 @@ use plimsoll_report::numbers::{count, outage_ms};
 use serde::Serialize;
 
 use super::stored::{JSON_FILE, StoredAudit};
-use super::summary::{Status, Summary};
+use super::summary::IncidentSummary;
 use super::thresholds::{FailureKind, Thresholds};
 use crate::driver::read_text;
 
 /// The results of an earlier audit, by incident.
-pub(crate) type Baseline = BTreeMap<String, Summary>;
+pub(crate) type Baseline = BTreeMap<String, IncidentSummary>;
 
 /// A failover's duration depends on where in its session a broker fails, and on the machine's load.
 /// So does the number of records that it puts at risk.
@@ -51,8 +51,8 @@ pub(crate) struct Regression {
 
 /// Describes how `now` is worse than `before`.
 pub(crate) fn regression(
-    before: Option<&Summary>,
-    now: &Summary,
+    before: Option<&IncidentSummary>,
+    now: &IncidentSummary,
     limits: &Thresholds,
 ) -> Option<Regression> {
     let regression = |message: &str, is_failure| Regression {
@@ -76,7 +76,7 @@ pub(crate) fn regression(
         let message = format!("{bug} points to a bug that the baseline did not have");
         return Some(regression(&message, false));
     }
-    if now.status == Status::NotApplicable && before.status == Status::Survived {
+    if !now.is_applicable() && before.is_valid() {
         return Some(regression(
             "it was tested in the baseline, and no longer applies",
             false,
@@ -86,7 +86,7 @@ pub(crate) fn regression(
         return Some(regression(&message, false));
     }
     // A cluster that acknowledges writes and then loses them only appears to be available.
-    if before.lost > Some(0) && now.lost == Some(0) {
+    if before.totals.lost_acked > Some(0) && now.totals.lost_acked == Some(0) {
         return None;
     }
     let downtimes = [
@@ -106,7 +106,7 @@ pub(crate) fn regression(
         let limit_ms = before_ms?
             .saturating_mul(NOISE_FACTOR)
             .saturating_add(DOWNTIME_MARGIN_MS);
-        let is_comparable = now.status != Status::Inconclusive;
+        let is_comparable = !now.is_inconclusive();
         (is_comparable && now_ms? > limit_ms).then(|| {
             let [before, now] = [before_ms, now_ms].map(outage_ms);
             regression(
@@ -118,18 +118,20 @@ pub(crate) fn regression(
 }
 
 /// Returns whether the figures of `before` exceed one of today's `limits`, although they met their own.
-fn had_looser_limit(before: &Summary, kind: FailureKind, limits: &Thresholds) -> bool {
+fn had_looser_limit(before: &IncidentSummary, kind: FailureKind, limits: &Thresholds) -> bool {
     let mean = |sum: Option<u64>| sum?.checked_div(before.runs as u64);
     let exceeds_limit = match kind {
-        FailureKind::Loss => !before.has_gap() && mean(before.lost) > Some(limits.max_lost),
-        FailureKind::Duplicates => mean(before.duplicated) > limits.max_duplicates,
+        FailureKind::Loss => {
+            !before.has_gap() && mean(before.totals.lost_acked) > Some(limits.max_lost)
+        }
+        FailureKind::Duplicates => mean(before.totals.duplicates) > limits.max_duplicates,
         FailureKind::Downtime => before.figures.own_downtime_ms() > limits.max_downtime_ms,
         _ => false,
     };
     exceeds_limit && !before.has(kind)
 }
 
-fn larger_loss(before: &Summary, now: &Summary) -> Option<String> {
+fn larger_loss(before: &IncidentSummary, now: &IncidentSummary) -> Option<String> {
     let (lost_before, lost_now) = (before.lost_per_run()?, now.lost_per_run()?);
     let limit = lost_before
         .saturating_mul(NOISE_FACTOR)

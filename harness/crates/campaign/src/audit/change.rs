@@ -7,7 +7,7 @@ use plimsoll_checkers::guarantees::SaferSetting;
 use plimsoll_clusters::capabilities;
 use plimsoll_engine::duration::Duration;
 use plimsoll_report::text::{and_list, text_if};
-use plimsoll_run::ClusterFacts;
+use plimsoll_run::{ClusterFacts, FinishedRun};
 use plimsoll_spec::options::config_names::{
     BROKER_FLUSH, BROKER_SESSION, MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS, ZOOKEEPER_SESSION,
 };
@@ -19,7 +19,6 @@ use serde::{Deserialize, Serialize};
 
 use super::override_file::OverrideFile;
 use super::setup::{edit_pairs, speaks_kafka};
-use crate::driver::record::Measurements;
 
 /// Three replicas allow one to be down while two acknowledge.
 pub(crate) const REPLICAS: u16 = 3;
@@ -345,7 +344,7 @@ pub(crate) fn apply(changes: &[Change], setup: &Overrides, facts: &ClusterFacts)
 pub(crate) fn compose_override(
     changes: &[Change],
     setup: &Overrides,
-    run: &Measurements,
+    run: &FinishedRun,
 ) -> Option<String> {
     let mut file = OverrideFile::default();
     for change in changes {

@@ -4,9 +4,8 @@
 //! one. With three samples or more, they also differ if the gap between them is wider than either range,
 //! and wider than 20% of the top of the lower one.
 
+use plimsoll_run::FinishedRun;
 use serde::Serialize;
-
-use crate::driver::record::Measurements;
 
 /// The number of runs, both without and with a change, that a cost needs.
 pub(crate) const RUNS_MIN: usize = 3;
@@ -20,7 +19,7 @@ const CLEAR_RATIO: f64 = 2.0;
 pub(crate) const WAITS_FOR_LAG: &str =
     "writes wait while a follower lags, for as long as replica.lag.time.max.ms";
 
-type Measure = (&'static str, fn(&Measurements) -> Option<f64>);
+type Measure = (&'static str, fn(&FinishedRun) -> Option<f64>);
 
 const MEASURES: [Measure; 3] = [
     ("median latency", |run| run.totals.latency_ms.p50),
@@ -40,9 +39,9 @@ pub(crate) struct Cost {
 
 /// Returns the measures that rose by more than the noise, or `None` if nothing was measured. Further
 /// runs can only remove costs, so with fewer than [`RUNS_MIN`] these are the ones that remain possible.
-pub(crate) fn above_noise(before: &[&Measurements], after: &[&Measurements]) -> Option<Vec<Cost>> {
+pub(crate) fn above_noise(before: &[&FinishedRun], after: &[&FinishedRun]) -> Option<Vec<Cost>> {
     let compare = |(measure, get): Measure| {
-        let range_of = |runs: &[&Measurements]| range(runs.iter().map(|run| get(run)));
+        let range_of = |runs: &[&FinishedRun]| range(runs.iter().map(|run| get(run)));
         Some(Cost {
             measure,
             before_ms: range_of(before)?,

@@ -23,14 +23,14 @@ impl EarlyCommits {
     pub(super) fn of(records: &[&AuditRecord]) -> Option<Self> {
         let mut all = Self::default();
         for record in records {
-            let Some(run) = record.measurements() else {
+            let Some(run) = record.finished() else {
                 continue;
             };
-            if let Some(count) = run.detail.early_commit_count {
+            if let Some(count) = run.pipeline.early_commit_count {
                 all.count += count;
                 all.incidents.push(record.key.incident.clone());
             }
-            if run.detail.early_crash_count.is_some() {
+            if run.pipeline.early_crash_count.is_some() {
                 all.crashed_in.push(record.key.incident.clone());
             }
         }

@@ -1,9 +1,10 @@
 //! Derives an audit's result, and the runs that it still lacks, from the runs so far.
 
-use plimsoll_checkers::Conclusion;
 use plimsoll_checkers::clients::describe_control_runs;
 use plimsoll_checkers::history::pipeline::ControlRuns;
+use plimsoll_checkers::{Conclusion, Validity};
 use plimsoll_report::ChangedTimers;
+use plimsoll_run::FinishedRun;
 use plimsoll_spec::options::{Key, Overrides};
 
 use super::catalog::{self, BETWEEN_SITES, Catalog};
@@ -14,9 +15,7 @@ use super::recommendation::weak_settings;
 use super::result::{AuditResult, IncidentResult};
 use super::run_key::AuditRecord;
 use super::run_log::RunLog;
-use super::summary::Status;
 use super::{baseline, findings, reruns};
-use crate::driver::record::Measurements;
 
 /// Returns the result so far. `control_runs` is what an application does without faults.
 pub(crate) fn evaluate(
@@ -42,7 +41,7 @@ pub(crate) fn evaluate(
     }
 
     let planned = || records.iter().filter(|record| manifest.plans(&record.key));
-    let measured = || planned().filter_map(AuditRecord::measurements);
+    let measured = || planned().filter_map(AuditRecord::finished);
     let setup = measured().next();
     // The sites of a compose cluster are known only now. One row is enough to say that it has none.
     if !manifest.are_required && setup.is_some_and(|run| run.facts.site_count < 2) {
@@ -96,9 +95,9 @@ pub(crate) fn evaluate(
             .iter()
             .flat_map(|control_runs| control_runs.untested_topics.iter().cloned())
             .collect(),
-        has_spread_keys: measured().any(|run| run.detail.spread_key_count.is_some()),
+        has_spread_keys: measured().any(|run| run.pipeline.spread_key_count.is_some()),
         wall_ms: planned().map(|record| record.wall_ms).sum(),
-        incident_ms: measured().map(|run| run.incident_ms).sum(),
+        incident_ms: measured().map(|run| run.scenario.incident_ms).sum(),
         changed_timers: ChangedTimers::union(measured().map(|run| &run.facts.changed_timers)),
         setup: setup.cloned(),
     }
@@ -111,29 +110,29 @@ fn incident_result(log: &mut RunLog<'_>, name: &str) -> IncidentResult {
     let regression = baseline
         .and_then(|before| baseline::regression(before.get(name), &summary, &manifest.thresholds));
     let record = log.decided_by(name, &summary);
-    let run = record.and_then(AuditRecord::measurements);
+    let run = record.and_then(AuditRecord::finished);
     IncidentResult {
         name: name.to_owned(),
         title: catalog::title(name, &manifest.overrides.options()),
-        fails_audit: regression.is_some() || baseline.is_none() && summary.status == Status::Failed,
+        fails_audit: regression.is_some() || baseline.is_none() && summary.is_invalid(),
         summary,
         regression,
         recommendation: None,
         replay: record.and_then(|record| replay(manifest, record)),
         cause: run.map(|run| run.cause.clone()).unwrap_or_default(),
-        has_exited: run.is_some_and(|run| run.detail.exit_count.is_some()),
-        tests_only_progress: run.is_some_and(|run| run.detail.backlog_count.is_some()),
+        has_exited: run.is_some_and(|run| run.pipeline.exit_count.is_some()),
+        tests_only_progress: run.is_some_and(|run| run.pipeline.backlog_count.is_some()),
     }
 }
 
 /// Keeps the incidents whose early commits were not tested from passing.
 fn withhold_passes(early_commits: &EarlyCommits, incidents: &mut [IncidentResult]) {
     for incident in incidents {
-        if incident.summary.status == Status::Survived
+        if incident.summary.is_valid()
             && let Some(reason) = early_commits.not_tested(&incident.name)
         {
-            incident.summary.status = Status::Inconclusive;
-            incident.summary.reason = Some(reason.to_owned());
+            incident.summary.combined.valid = Some(Validity::Unknown);
+            incident.summary.combined.reason = Some(reason.to_owned());
         }
     }
 }
@@ -147,8 +146,8 @@ fn rerun_with_bug<'a>(
         let is_reported = incidents.iter().any(|incident| {
             incident.name == record.key.incident && !incident.summary.suspected_bugs.is_empty()
         });
-        let run = record.measurements();
-        !is_reported && run.is_some_and(|run| !run.detail.suspected_bugs.is_empty())
+        let run = record.finished();
+        !is_reported && run.is_some_and(|run| !run.suspected_bugs.is_empty())
     })
 }
 
@@ -177,7 +176,7 @@ fn replay(manifest: &AuditManifest, record: &AuditRecord) -> Option<String> {
 /// Returns whether `incident` needs a link between sites, and has nothing to report without one.
 fn lacks_second_site(incident: &IncidentResult) -> bool {
     BETWEEN_SITES.contains(&incident.name.as_str())
-        && incident.summary.status == Status::NotApplicable
+        && !incident.summary.is_applicable()
         && !incident.fails_audit
 }
 
@@ -190,7 +189,7 @@ fn verified_changes(incidents: &[IncidentResult]) -> impl Iterator<Item = Change
 }
 
 /// Returns the changes to weak broker settings that are not among the `fixes` of incidents.
-fn unfixed_weak_settings(setup: &Overrides, run: &Measurements, fixes: &[Change]) -> Vec<Change> {
+fn unfixed_weak_settings(setup: &Overrides, run: &FinishedRun, fixes: &[Change]) -> Vec<Change> {
     let options = setup.options();
     if !Catalog::of(&options).tests_settings {
         return Vec::new();

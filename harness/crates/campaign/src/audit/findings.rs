@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 
-use plimsoll_checkers::Validity;
 use plimsoll_checkers::cause::{CauseKind, CauseSummary};
 use plimsoll_report::{Effect, Outcome};
 use serde::Serialize;
@@ -58,19 +57,19 @@ impl ApplicationBug {
         if !self.incidents.contains(&record.key.incident) {
             return;
         }
-        let Some(run) = record.measurements() else {
+        let Some(run) = record.finished() else {
             return;
         };
         if run
-            .detail
+            .pipeline
             .input_causes
             .iter()
             .any(|cause| self.includes(cause))
         {
             self.runs_with += 1;
-        } else if run.valid != Validity::Unknown
+        } else if !run.is_inconclusive()
             && run.not_tested.is_none()
-            && run.detail.missed_count.is_none()
+            && run.pipeline.missed_count.is_none()
         {
             self.runs_without += 1;
         }
@@ -126,9 +125,9 @@ pub(crate) fn group<'a>(
     }
     for record in records.clone() {
         for found in record
-            .measurements()
+            .finished()
             .iter()
-            .flat_map(|verdict| &verdict.detail.input_causes)
+            .flat_map(|verdict| &verdict.pipeline.input_causes)
         {
             add(&record.key.incident, found, record.report());
         }

@@ -10,7 +10,6 @@ use plimsoll_report::text::{capitalize, join, sentence};
 use super::findings::NO_FAULT;
 use super::manifest::AuditManifest;
 use super::result::{AuditResult, IncidentResult};
-use super::summary::Status;
 
 pub(crate) fn suite(
     manifest: &AuditManifest,
@@ -39,7 +38,7 @@ pub(crate) fn suite(
         result: TestResult::Failed(message(finding.outcome(), &finding.example.message)),
         ..TestCase::default()
     }));
-    if result.count(Status::NotApplicable) == result.incidents.len() as u64 {
+    if result.count(None) == result.incidents.len() as u64 {
         cases.push(TestCase {
             class: "audit".to_owned(),
             name: "an incident was tested".to_owned(),
@@ -69,7 +68,7 @@ fn test_result(manifest: &AuditManifest, incident: &IncidentResult) -> TestResul
         return TestResult::Failed(labeled(incident.reasons()));
     }
     match manifest.coverage(&incident.summary) {
-        Coverage::Exercised if incident.summary.status == Status::Survived => TestResult::Passed,
+        Coverage::Exercised if incident.summary.is_valid() => TestResult::Passed,
         Coverage::Exercised | Coverage::NotApplicable => {
             TestResult::Skipped(labeled(incident.reasons()))
         }

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use plimsoll_checkers::Coverage;
+use plimsoll_checkers::{Coverage, Validity};
 use plimsoll_clusters::copy::SettingsFile;
 use plimsoll_spec::options::{Key, Overrides, Setting, shell_quote};
 use serde::{Deserialize, Serialize};
@@ -11,7 +11,7 @@ use super::baseline::Baseline;
 use super::catalog;
 use super::defaults::incident_defaults;
 use super::run_key::{AuditRecord, RunKey};
-use super::summary::{RUNS_MISSING, Status, Summary};
+use super::summary::{IncidentSummary, RUNS_MISSING};
 use super::thresholds::Thresholds;
 use crate::driver::{CampaignDir, Header, Identity, Manifest};
 
@@ -58,13 +58,13 @@ impl AuditManifest {
     }
 
     /// Returns how the incident with this `summary` counts toward a pass.
-    pub(crate) fn coverage(&self, summary: &Summary) -> Coverage {
-        let missing = match summary.status {
-            Status::NotApplicable if !self.are_required => return Coverage::NotApplicable,
-            Status::NotApplicable | Status::Inconclusive => summary.reasons(),
+    pub(crate) fn coverage(&self, summary: &IncidentSummary) -> Coverage {
+        let missing = match summary.valid {
+            None if !self.are_required => return Coverage::NotApplicable,
+            None | Some(Validity::Unknown) => summary.reasons(),
             // A baseline can accept the failure, but not what the other runs would have shown.
-            Status::Failed if summary.runs < self.runs => RUNS_MISSING.to_owned(),
-            Status::Survived | Status::Failed => return Coverage::Exercised,
+            Some(Validity::Invalid) if summary.runs < self.runs => RUNS_MISSING.to_owned(),
+            Some(Validity::Valid | Validity::Invalid) => return Coverage::Exercised,
         };
         Coverage::NotTested(missing.into())
     }

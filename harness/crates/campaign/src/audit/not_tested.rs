@@ -3,8 +3,9 @@
 //! Nothing here changes a verdict. Each reason becomes a [`Coverage`], to which the incident's summary
 //! applies the rule for a pass.
 
-use plimsoll_checkers::{Coverage, Validity};
+use plimsoll_checkers::Coverage;
 use plimsoll_report::figures::DowntimeFigure;
+use plimsoll_run::FinishedRun;
 use plimsoll_spec::options::{Key, Overrides};
 
 use super::catalog::application::{self, Incident};
@@ -12,44 +13,44 @@ use super::catalog::holds_replication;
 use super::placement::{UntestedSite, spared_sites};
 use super::setup::workload;
 use super::thresholds::Thresholds;
-use crate::driver::record::{Measurements, RunEnd};
+use crate::driver::record::RunEnd;
 
 const MISSED_RECORDS_AT_RISK: &str = "the followers happened to have every record when the leader \
     crashed, but writes do not wait for them, so another crash can lose records; set acks=all";
 
 /// Notes in a valid `run` if it could not have shown the loss that its `incident` is about.
-pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut Measurements) {
-    if run.valid != Validity::Valid {
+pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut FinishedRun) {
+    if !run.is_valid() {
         return;
     }
     let is_failover = application::find(incident).is_some_and(Incident::tests_replication);
     let hides_lost_writes =
         workload(setup).is_ok_and(|workload| workload.properties().hides_lost_writes);
     if let Some(reason) = why_topic_is_unknown(setup, run) {
-        run.not_tested = Some(reason);
+        run.not_tested = Some(reason.into());
         return;
     }
     // Without acks=all, a failover loses no output only if the followers happen to keep up.
-    if let Some(acks) = run.detail.output_acks
+    if let Some(acks) = run.pipeline.output_acks
         && is_failover
         && run.facts.replication_factor > 1
     {
         run.not_tested = Some(format!(
             "the application produces with acks={acks}, so it loses outputs if a leader fails while its followers lag; set acks=all"
-        ));
+        ).into());
     } else if has_missed_records_at_risk(run) && holds_replication(incident, &setup.options()) {
-        run.not_tested = Some(MISSED_RECORDS_AT_RISK.to_owned());
+        run.not_tested = Some(MISSED_RECORDS_AT_RISK.into());
     } else if hides_lost_writes {
         run.not_tested =
-            Some("a later write to a register hides a lost one; use --workload set".to_owned());
+            Some("a later write to a register hides a lost one; use --workload set".into());
         if run.totals.lost_acked == Some(0) {
-            (run.totals.lost_acked, run.figures.loss) = (None, None);
+            (run.summary.totals.lost_acked, run.summary.figures.loss) = (None, None);
         }
     }
 }
 
 /// A job of a compose project that did not succeed may have left out a topic that is weaker than the tested one.
-fn why_topic_is_unknown(setup: &Overrides, run: &Measurements) -> Option<String> {
+fn why_topic_is_unknown(setup: &Overrides, run: &FinishedRun) -> Option<String> {
     if setup.contains(Key::LikeTopic) || setup.contains(Key::ReplicationFactor) {
         return None;
     }
@@ -61,8 +62,8 @@ fn why_topic_is_unknown(setup: &Overrides, run: &Measurements) -> Option<String>
 }
 
 /// A crash can miss them if the cluster has no network faults to hold back replication, or few writes.
-fn has_missed_records_at_risk(run: &Measurements) -> bool {
-    run.detail.records_at_risk.is_some() && run.totals.lost_acked == Some(0)
+fn has_missed_records_at_risk(run: &FinishedRun) -> bool {
+    run.records_at_risk.is_some() && run.totals.lost_acked == Some(0)
 }
 
 /// Returns how a run counts toward the survival of its incident. `site` is one that it left untested.
@@ -75,7 +76,7 @@ pub(crate) fn coverage(
         RunEnd::NotApplicable(_) => return Coverage::NotApplicable,
         RunEnd::Unsupported(reason) | RunEnd::Error(reason) => Some(reason.as_str()),
         // It measures nothing that a limit could apply to.
-        RunEnd::Measured(run) if run.detail.backlog_count.is_some() => untested_incident(run),
+        RunEnd::Measured(run) if run.pipeline.backlog_count.is_some() => untested_incident(run),
         RunEnd::Measured(run) => untested_incident(run)
             .or_else(|| untested_downtime(run, limits))
             .or_else(|| untested_duplicates(run, limits))
@@ -88,17 +89,17 @@ pub(crate) fn coverage(
 }
 
 /// Says why `run` shows nothing about its incident, whatever the thresholds.
-fn untested_incident(run: &Measurements) -> Option<&str> {
-    if run.valid == Validity::Unknown {
+fn untested_incident(run: &FinishedRun) -> Option<&str> {
+    if run.is_inconclusive() {
         return Some(run.reason.as_deref().unwrap_or("the run is inconclusive"));
     }
-    if let Some(reason) = &run.not_tested {
-        return Some(reason);
+    if let Some(untested) = &run.not_tested {
+        return Some(&untested.missing);
     }
-    if run.totals.faults.unwrap_or(0) == 0 && run.detail.malformed_count.is_none() {
+    if run.totals.faults.unwrap_or(0) == 0 && run.pipeline.malformed_count.is_none() {
         return Some("no fault was injected");
     }
-    if run.detail.missed_count.is_some() {
+    if run.pipeline.missed_count.is_some() {
         return Some(
             "the application had no unfinished input when the fault hit; raise --rate, or for a filter use an --input-file in which most records have an output",
         );
@@ -106,9 +107,9 @@ fn untested_incident(run: &Measurements) -> Option<&str> {
     None
 }
 
-fn untested_downtime(run: &Measurements, limits: &Thresholds) -> Option<&'static str> {
+fn untested_downtime(run: &FinishedRun, limits: &Thresholds) -> Option<&'static str> {
     // A mirror has downtime only in a failover.
-    if limits.max_downtime_ms.is_none() || run.detail.mirror.is_some() {
+    if limits.max_downtime_ms.is_none() || run.mirror.is_some() {
         return None;
     }
     let is_known =
@@ -121,7 +122,7 @@ fn untested_downtime(run: &Measurements, limits: &Thresholds) -> Option<&'static
             "--max-downtime is set, but consumers committed or received records too rarely to measure their downtime",
         );
     }
-    if !spared_sites(run.site_map.as_ref()?, &run.detail.sites).is_empty() {
+    if !spared_sites(run.site_map.as_ref()?, &run.sites).is_empty() {
         return Some(
             "--max-downtime is set, but a site was not destroyed, because the controller quorum needs it; spread the controllers over three sites",
         );
@@ -129,7 +130,7 @@ fn untested_downtime(run: &Measurements, limits: &Thresholds) -> Option<&'static
     None
 }
 
-fn untested_duplicates(run: &Measurements, limits: &Thresholds) -> Option<&'static str> {
+fn untested_duplicates(run: &FinishedRun, limits: &Thresholds) -> Option<&'static str> {
     let is_untested = limits.max_duplicates.is_some() && run.totals.duplicates.is_none();
     is_untested.then_some("--max-duplicates is set, but duplicates were not measured")
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use plimsoll_clusters::{CopyPlan, capabilities};
 use plimsoll_engine::system::Sites;
 use plimsoll_engine::usage::unsupported;
-use plimsoll_run::{ClusterFacts, child_spec};
+use plimsoll_run::{ClusterFacts, FinishedRun, child_spec};
 use plimsoll_spec::options::{Key, Overrides, Setting};
 use plimsoll_spec::{RunSpec, scenario};
 
@@ -19,7 +19,7 @@ use super::placement::{SiteFacts, controllers};
 use super::run_key::{AuditRecord, RunKey};
 use crate::driver::RunPlan;
 use crate::driver::progress::PlanProgress;
-use crate::driver::record::{Measurements, RunEnd};
+use crate::driver::record::RunEnd;
 
 /// An audit in progress.
 pub(crate) struct AuditPlan<'a> {
@@ -50,7 +50,7 @@ impl RunPlan for AuditPlan<'_> {
         self.solitary.contains(&key.incident.as_str())
     }
 
-    fn check(&self, key: &RunKey, mut run: Measurements) -> RunEnd {
+    fn check(&self, key: &RunKey, mut run: FinishedRun) -> RunEnd {
         note_hidden_loss(&self.setup, &key.incident, &mut run);
         check_changes(key, run)
     }
@@ -67,7 +67,7 @@ impl RunPlan for AuditPlan<'_> {
         let known = records
             .iter()
             .filter(|record| record.key.changes.is_empty())
-            .find_map(AuditRecord::measurements);
+            .find_map(AuditRecord::finished);
         let facts = known.map(|run| &run.facts).or(self.expected.as_ref());
         let test = match known {
             Some(known) if !key.changes.is_empty() => {
@@ -120,7 +120,7 @@ impl<'a> AuditPlan<'a> {
     }
 
     /// Applies the run's changes. Those of a compose cluster go into a file in the audit's directory.
-    fn changed_setup(&self, key: &RunKey, known: &Measurements) -> anyhow::Result<Overrides> {
+    fn changed_setup(&self, key: &RunKey, known: &FinishedRun) -> anyhow::Result<Overrides> {
         let setup = &self.setup;
         let changes = &key.changes;
         let options = setup.options();
@@ -163,7 +163,7 @@ impl<'a> AuditPlan<'a> {
 }
 
 /// Replaces the nodes of `setup`. A list of sites must not also change the replication factor.
-fn with_sites(setup: Overrides, sites: Sites, known: &Measurements) -> Overrides {
+fn with_sites(setup: Overrides, sites: Sites, known: &FinishedRun) -> Overrides {
     let mut setup = setup.without(&[Key::Nodes, Key::Controllers]);
     if !setup
         .iter()
@@ -175,7 +175,7 @@ fn with_sites(setup: Overrides, sites: Sites, known: &Measurements) -> Overrides
 }
 
 /// A rerun verifies nothing unless the cluster reports the new values.
-fn check_changes(key: &RunKey, run: Measurements) -> RunEnd {
+fn check_changes(key: &RunKey, run: FinishedRun) -> RunEnd {
     let is_ignored = |change: &&Change| match change {
         Change::Idempotence if !run.tests_producer => false,
         Change::SpreadControllers => {

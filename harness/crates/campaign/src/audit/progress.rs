@@ -9,7 +9,7 @@ use super::change;
 use super::evaluate::evaluate;
 use super::manifest::AuditManifest;
 use super::run_key::{AuditRecord, RunKey};
-use super::summary::Summary;
+use super::summary::IncidentSummary;
 use crate::driver::progress::{LogSummary, PlanProgress, numbered_lines, rerun_count};
 
 impl PlanProgress<RunKey> for AuditManifest {
@@ -30,9 +30,9 @@ impl PlanProgress<RunKey> for AuditManifest {
 
     fn describe(&self, record: &AuditRecord) -> String {
         let name = self.name(&record.key);
-        let result = Summary::new(&[record], 1, &self.thresholds).audit_label();
+        let result = IncidentSummary::new(&[record], 1, &self.thresholds).audit_label();
         let time = duration_ms(record.wall_ms as f64);
-        let map = record.measurements().and_then(|run| run.site_map.as_ref());
+        let map = record.finished().and_then(|run| run.site_map.as_ref());
         match map.and_then(SiteMap::mirror_direction) {
             Some(direction) => format!("{name}, mirrored {direction}: {result} ({time})"),
             None => format!("{name}: {result} ({time})"),

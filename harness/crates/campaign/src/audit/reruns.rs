@@ -1,5 +1,6 @@
 //! Verifies proposed changes by rerunning incidents with them, first one by one and then together.
 
+use plimsoll_checkers::Validity;
 use plimsoll_report::text::and_list;
 use plimsoll_spec::options::Options;
 
@@ -10,7 +11,7 @@ use super::placement::{SiteFacts, controllers};
 use super::recommendation::{Problem, for_mirror, is_affected};
 use super::result::{Attempt, IncidentResult, Recommendation, Verification};
 use super::run_log::RunLog;
-use super::summary::{Status, Summary};
+use super::summary::IncidentSummary;
 use super::thresholds::FailureKind;
 
 const INTERRUPTED: &str = "the audit was interrupted";
@@ -19,17 +20,17 @@ const INTERRUPTED: &str = "the audit was interrupted";
 pub(crate) fn recommend(
     log: &mut RunLog<'_>,
     incident: &str,
-    summary: &Summary,
+    summary: &IncidentSummary,
     options: &Options,
 ) -> Option<Recommendation> {
-    let runs = log.measurements(incident);
+    let runs = log.runs_of(incident);
     let first_run = *runs.first()?;
     let sites = SiteFacts::of(first_run);
-    if incident == SITE_DESTROYED && summary.status == Status::Inconclusive {
+    if incident == SITE_DESTROYED && summary.is_inconclusive() {
         let text = controllers::recommendation_if_no_site_can_be_lost(&sites?.nodes);
         return text.map(Recommendation::in_words);
     }
-    if summary.status != Status::Failed {
+    if !summary.is_invalid() {
         return None;
     }
     if !Catalog::of(options).is_fixed_by_settings(incident) {
@@ -39,7 +40,7 @@ pub(crate) fn recommend(
     // A fix for a loss often adds downtime, so a limit on downtime must not rule it out.
     let relaxed = log.manifest.thresholds.without_downtime();
     let without_downtime = log.summary_with(&relaxed, incident, &[]);
-    let (summary, thresholds) = if without_downtime.status == Status::Failed {
+    let (summary, thresholds) = if without_downtime.is_invalid() {
         (&without_downtime, relaxed)
     } else {
         (summary, log.manifest.thresholds)
@@ -51,7 +52,7 @@ pub(crate) fn recommend(
         sites: sites.as_ref(),
         options,
         thresholds: &thresholds,
-        has_site_stall: runs.iter().any(|run| run.stalled_rack.is_some()),
+        has_site_stall: runs.iter().any(|run| run.scenario.stalled_rack.is_some()),
     };
     Some(solve(log, &problem))
 }
@@ -86,17 +87,17 @@ fn try_in_order(log: &mut RunLog<'_>, problem: &Problem<'_>) -> Recommendation {
     let incident = problem.incident;
     let mut recommendation = Recommendation::default();
     for changes in problem.attempts() {
-        let mut status = None;
+        let mut valid = None;
         if log.manifest.reruns
             && let Some(summary) = log.finished(incident, &changes)
         {
             let for_problem = log.summary_with(problem.thresholds, incident, &changes);
-            status = Some(for_problem.status);
+            valid = for_problem.valid;
             let changes = changes.clone();
             recommendation.attempts.push(Attempt { changes, summary });
         }
-        if status != Some(Status::Failed) {
-            recommendation.verified = status == Some(Status::Survived);
+        if valid != Some(Validity::Invalid) {
+            recommendation.verified = valid == Some(Validity::Valid);
             recommendation.changes = changes;
             break;
         }
@@ -106,8 +107,8 @@ fn try_in_order(log: &mut RunLog<'_>, problem: &Problem<'_>) -> Recommendation {
 
 /// A broker crash without and with some changes.
 struct BrokerCrash {
-    before: Summary,
-    after: Summary,
+    before: IncidentSummary,
+    after: IncidentSummary,
 }
 
 impl BrokerCrash {
@@ -132,9 +133,7 @@ impl BrokerCrash {
 
     /// Returns whether it fails with the changes only as it did without them.
     fn is_known_failure(&self) -> bool {
-        self.before.status == Status::Failed
-            && self.after.status == Status::Failed
-            && self.harm().is_none()
+        self.before.is_invalid() && self.after.is_invalid() && self.harm().is_none()
     }
 }
 
@@ -146,8 +145,8 @@ fn costs(log: &mut RunLog<'_>, changes: &[Change]) -> Option<Vec<Cost>> {
     for number in 0..log.manifest.runs.max(cost::RUNS_MIN) {
         let unchanged = log.require(BROKER_CRASH, &[], number);
         let changed = log.require(BROKER_CRASH, changes, number);
-        before.push(unchanged?.measurements()?);
-        after.push(changed?.measurements()?);
+        before.push(unchanged?.finished()?);
+        after.push(changed?.finished()?);
         costs = cost::above_noise(&before, &after)?;
         if costs.is_empty() {
             break;
@@ -161,7 +160,7 @@ struct CombinedRerun {
     incident: String,
     changes: Vec<Change>,
     /// `None` until its runs have ended.
-    summary: Option<Summary>,
+    summary: Option<IncidentSummary>,
 }
 
 /// Settings interact, so the broker crash, each fixed incident and each one at risk are rerun with
@@ -235,9 +234,9 @@ fn rerun_with_all(
 
 /// Returns whether `incident` is a site incident that was survived, and may fail with `changes`.
 fn is_at_risk(log: &RunLog<'_>, incident: &IncidentResult, changes: &[Change]) -> bool {
-    let runs = log.measurements(&incident.name);
+    let runs = log.runs_of(&incident.name);
     SITE_INCIDENTS.contains(&incident.name.as_str())
-        && incident.summary.status == Status::Survived
+        && incident.summary.is_valid()
         && runs.first().is_some_and(|run| is_affected(run, changes))
 }
 
@@ -255,18 +254,18 @@ fn verification(log: &RunLog<'_>, reruns: &[CombinedRerun]) -> Verification {
         let Some(summary) = summary else {
             return Verification::failed(INTERRUPTED);
         };
-        let outcome = match summary.status {
-            Status::Survived => {
+        let outcome = match summary.valid {
+            Some(Validity::Valid) => {
                 within_limits.push(incident);
                 continue;
             }
-            Status::Failed => "did not pass",
-            Status::Inconclusive | Status::NotApplicable => "was not tested",
+            Some(Validity::Invalid) => "did not pass",
+            Some(Validity::Unknown) | None => "was not tested",
         };
         let reason = summary.reasons();
         let failure = format!("{incident} {outcome} with these settings: {reason}");
-        let meets_other_limits = summary.status == Status::Failed
-            && log.summary_with(&relaxed, incident, changes).status == Status::Survived;
+        let meets_other_limits =
+            summary.is_invalid() && log.summary_with(&relaxed, incident, changes).is_valid();
         if !meets_other_limits {
             return Verification::failed(failure);
         }

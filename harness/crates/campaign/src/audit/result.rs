@@ -2,6 +2,7 @@
 
 use plimsoll_checkers::Validity;
 use plimsoll_report::{ChangedTimers, Effect, Outcome};
+use plimsoll_run::FinishedRun;
 use serde::Serialize;
 
 use super::baseline;
@@ -10,9 +11,8 @@ use super::cost::Cost;
 use super::early_commits::EarlyCommits;
 use super::findings::ApplicationBug;
 use super::run_key::{AuditRecord, RunKey};
-use super::summary::{Status, Summary};
+use super::summary::IncidentSummary;
 use super::thresholds::{FailureKind, Thresholds};
-use crate::driver::record::Measurements;
 
 /// The contents of `audit.json`.
 #[derive(Debug, Serialize)]
@@ -62,7 +62,7 @@ pub(crate) struct AuditResult {
     pub has_spread_keys: bool,
     /// The first run that has a verdict, which describes the setup.
     #[serde(skip)]
-    pub setup: Option<Measurements>,
+    pub setup: Option<FinishedRun>,
     /// The first rerun that points to a bug, if its incident did not with the user's own settings.
     #[serde(skip)]
     pub rerun_with_bug: Option<AuditRecord>,
@@ -106,7 +106,7 @@ pub(crate) struct IncidentResult {
     pub name: String,
     pub title: String,
     #[serde(flatten)]
-    pub summary: Summary,
+    pub summary: IncidentSummary,
     /// How the result is worse than the baseline's.
     pub regression: Option<baseline::Regression>,
     /// Whether the incident makes the audit fail.
@@ -129,8 +129,8 @@ impl IncidentResult {
     /// Returns the words of the result, and what the audit makes of it where they do not imply that.
     pub(crate) fn label(&self) -> String {
         if self.regression.is_some() {
-            format!("{}; regression", self.summary.result_words())
-        } else if self.summary.status == Status::Failed && !self.fails_audit {
+            format!("{}; regression", self.summary.result)
+        } else if self.summary.is_invalid() && !self.fails_audit {
             format!("{}; as in the baseline", self.summary.audit_label())
         } else {
             self.summary.audit_label()
@@ -147,9 +147,7 @@ impl IncidentResult {
 
     /// Returns whether it passed, was tested in full and is within the audit's limits.
     pub(crate) fn is_clean(&self) -> bool {
-        self.summary.result == Some(Outcome::Passed)
-            && self.summary.status == Status::Survived
-            && !self.fails_audit
+        self.summary.result == Outcome::Passed && self.summary.is_valid() && !self.fails_audit
     }
 }
 
@@ -174,7 +172,7 @@ pub(crate) struct Recommendation {
     /// The costs that exceed the noise. `None` means not measured.
     pub costs: Option<Vec<Cost>>,
     /// The incident with all recommended changes, if they include `changes` and others.
-    pub with_all_changes: Option<Summary>,
+    pub with_all_changes: Option<IncidentSummary>,
 }
 
 impl Recommendation {
@@ -187,20 +185,20 @@ impl Recommendation {
     }
 
     /// Returns the rerun that verified the changes.
-    pub(crate) fn after(&self) -> Option<&Summary> {
+    pub(crate) fn after(&self) -> Option<&IncidentSummary> {
         let last = self.attempts.last()?;
         self.verified.then_some(&last.summary)
     }
 
     /// Returns whether the changes are verified, and the incident still fails because of its downtime.
     pub(crate) fn leaves_downtime(&self) -> bool {
-        self.after()
-            .is_some_and(|after| after.status == Status::Failed)
+        self.after().is_some_and(|after| after.is_invalid())
     }
 
     /// Returns whether the changes are verified, and the incident still loses records.
     pub(crate) fn leaves_loss(&self) -> bool {
-        self.after().is_some_and(|after| after.lost > Some(0))
+        self.after()
+            .is_some_and(|after| after.totals.lost_acked > Some(0))
     }
 
     /// Returns whether the changes can affect the speed of a broker.
@@ -222,7 +220,7 @@ pub(crate) struct Attempt {
     #[serde(serialize_with = "as_properties")]
     pub changes: Vec<Change>,
     #[serde(flatten)]
-    pub summary: Summary,
+    pub summary: IncidentSummary,
 }
 
 fn as_properties<S: serde::Serializer>(changes: &[Change], out: S) -> Result<S::Ok, S::Error> {
@@ -234,7 +232,7 @@ impl AuditResult {
     pub(crate) fn outcome(&self) -> Outcome {
         let without_faults = self.findings.iter().find(|bug| bug.needs_no_fault());
         let without_faults = without_faults.map(ApplicationBug::outcome);
-        let results = self.tested().filter_map(|incident| incident.summary.result);
+        let results = self.tested().map(|incident| incident.summary.result);
         let mut results = Vec::from_iter(results.chain(without_faults));
         if results.iter().all(|result| result.effect().is_none()) {
             results.extend(self.failing().filter_map(exceeded_limit));
@@ -256,8 +254,7 @@ impl AuditResult {
     /// Returns the incidents that were tested, whatever they showed.
     pub(crate) fn tested(&self) -> impl Iterator<Item = &IncidentResult> {
         let incidents = self.incidents.iter();
-        incidents
-            .filter(|incident| matches!(incident.summary.status, Status::Survived | Status::Failed))
+        incidents.filter(|incident| incident.summary.is_conclusive())
     }
 
     /// Returns the incidents that make the audit exit with 1.
@@ -271,11 +268,11 @@ impl AuditResult {
         !incident.fails_audit && self.failing().next().is_some()
     }
 
-    /// Returns the number of incidents with this status.
-    pub(crate) fn count(&self, status: Status) -> u64 {
+    /// Returns the number of incidents with this validity, which is `None` for those that do not apply.
+    pub(crate) fn count(&self, valid: Option<Validity>) -> u64 {
         let incidents = self.incidents.iter();
         incidents
-            .filter(|incident| incident.summary.status == status)
+            .filter(|incident| incident.summary.valid == valid)
             .count() as u64
     }
 }
@@ -289,10 +286,10 @@ fn exceeded_limit(incident: &IncidentResult) -> Option<Outcome> {
     } else {
         Effect::Outage
     };
-    (summary.result == Some(Outcome::Passed)).then_some(Outcome::Permitted(effect))
+    (summary.result == Outcome::Passed).then_some(Outcome::Permitted(effect))
 }
 
 fn has_conclusive_run(incident: &IncidentResult) -> bool {
     let result = incident.summary.result;
-    result.is_some_and(|result| result == Outcome::Passed || result.effect().is_some())
+    result == Outcome::Passed || result.effect().is_some()
 }

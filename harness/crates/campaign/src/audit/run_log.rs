@@ -1,12 +1,13 @@
 //! Looks up the runs that an audit's result depends on, and collects those that have not ended.
 
+use plimsoll_run::FinishedRun;
+
 use super::catalog::BROKER_CRASH;
 use super::change::Change;
 use super::manifest::AuditManifest;
 use super::run_key::{AuditRecord, RunKey};
-use super::summary::Summary;
+use super::summary::IncidentSummary;
 use super::thresholds::Thresholds;
-use crate::driver::record::Measurements;
 
 /// The most runs of one incident that are repeated because their fault met no work.
 const REPEATS_MAX: usize = 4;
@@ -41,14 +42,18 @@ impl<'a> RunLog<'a> {
             .collect()
     }
 
-    /// Returns the measurements of an incident without changes.
-    pub(crate) fn measurements(&self, incident: &str) -> Vec<&'a Measurements> {
+    /// Returns those runs of an incident without changes that have a verdict.
+    pub(crate) fn runs_of(&self, incident: &str) -> Vec<&'a FinishedRun> {
         let records = self.decisive(incident, &[]).into_iter();
-        records.filter_map(AuditRecord::measurements).collect()
+        records.filter_map(AuditRecord::finished).collect()
     }
 
     /// Returns the run without changes that decided the `summary` of `incident`.
-    pub(crate) fn decided_by(&self, incident: &str, summary: &Summary) -> Option<&'a AuditRecord> {
+    pub(crate) fn decided_by(
+        &self,
+        incident: &str,
+        summary: &IncidentSummary,
+    ) -> Option<&'a AuditRecord> {
         let mut records = self.decisive(incident, &[]).into_iter();
         records.find(|record| record.report() == summary.evidence)
     }
@@ -78,7 +83,7 @@ impl<'a> RunLog<'a> {
         let mut repeats = 0;
         for record in self.decisive(incident, changes) {
             let has_missed = record
-                .measurements()
+                .finished()
                 .is_some_and(|run| self.manifest.thresholds.has_missed(run));
             if has_missed && repeats < REPEATS_MAX {
                 repeats += 1;
@@ -90,7 +95,11 @@ impl<'a> RunLog<'a> {
     }
 
     /// Returns the summary so far, and whether it is final.
-    pub(crate) fn summarize(&mut self, incident: &str, changes: &[Change]) -> (Summary, bool) {
+    pub(crate) fn summarize(
+        &mut self,
+        incident: &str,
+        changes: &[Change],
+    ) -> (IncidentSummary, bool) {
         let AuditManifest {
             runs, thresholds, ..
         } = self.manifest;
@@ -101,7 +110,7 @@ impl<'a> RunLog<'a> {
                 is_final &= self.require(incident, changes, number).is_some();
             }
         }
-        (Summary::new(&records, *runs, thresholds), is_final)
+        (IncidentSummary::new(&records, *runs, thresholds), is_final)
     }
 
     /// Returns the summary that the runs so far would have with other `limits`.
@@ -110,13 +119,17 @@ impl<'a> RunLog<'a> {
         limits: &Thresholds,
         incident: &str,
         changes: &[Change],
-    ) -> Summary {
+    ) -> IncidentSummary {
         let (records, _) = self.counted(incident, changes);
-        Summary::new(&records, self.manifest.runs, limits)
+        IncidentSummary::new(&records, self.manifest.runs, limits)
     }
 
     /// Returns the summary, once all of its runs have ended.
-    pub(crate) fn finished(&mut self, incident: &str, changes: &[Change]) -> Option<Summary> {
+    pub(crate) fn finished(
+        &mut self,
+        incident: &str,
+        changes: &[Change],
+    ) -> Option<IncidentSummary> {
         let (summary, is_final) = self.summarize(incident, changes);
         is_final.then_some(summary)
     }

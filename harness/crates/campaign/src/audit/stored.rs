@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use super::summary::Summary;
+use super::summary::IncidentSummary;
 
 pub(crate) const JSON_FILE: &str = "audit.json";
 
@@ -15,5 +15,5 @@ pub(crate) struct StoredAudit {
 pub(crate) struct StoredIncident {
     pub name: String,
     #[serde(flatten)]
-    pub summary: Summary,
+    pub summary: IncidentSummary,
 }

@@ -1,74 +1,34 @@
 //! Combines the runs of an incident, and decides by the rule for a pass whether the setup survived it.
 
-use std::collections::BTreeSet;
+use std::ops::Deref;
 
-use plimsoll_checkers::mirror::MirrorFigures;
-use plimsoll_checkers::{Anomaly, Conclusion, Coverage, SiteMeasures, Validity};
-use plimsoll_report::figures::{Exposure, Figures, LossFigure};
-use plimsoll_report::numbers::{after_ms, sum_measured};
+use plimsoll_checkers::{Anomaly, Conclusion, Coverage, Validity};
+use plimsoll_report::figures::{Exposure, LossFigure};
+use plimsoll_report::numbers::after_ms;
 use plimsoll_report::text::join;
-use plimsoll_report::{Effect, Outcome};
+use plimsoll_report::{Effect, Outcome, RunSummary};
 use serde::{Deserialize, Serialize};
 
 use super::not_tested;
 use super::placement::UntestedSite;
 use super::thresholds::{Failure, FailureKind, Thresholds};
-use crate::driver::record::{Measurements, RunEnd, RunRecord};
+use crate::driver::record::{RunEnd, RunRecord};
 
 /// Why an incident with fewer runs than planned is not tested.
 pub(crate) const RUNS_MISSING: &str = "not every run has ended";
 
-/// How an incident counts toward the exit code. Reports show its [`Summary::result`] instead.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Status {
-    /// Every run had a valid verdict within the thresholds.
-    Survived,
-    /// A run has a [`Failure`].
-    Failed,
-    /// The incident applies, but a run could not start or has no conclusive verdict.
-    Inconclusive,
-    /// The incident does not apply to the setup.
-    NotApplicable,
-}
-
-/// The runs of one incident with one configuration. Counts are sums, and times are those of the
-/// worst run. `None` means not measured.
+/// The runs of one incident with one configuration. The fields of `combined` are reachable through `Deref`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Summary {
-    /// The result of the run that decided the status. `None` if the incident does not apply.
-    pub result: Option<Outcome>,
-    pub status: Status,
-    /// Why the incident was not tested.
-    pub reason: Option<String>,
+pub(crate) struct IncidentSummary {
+    /// The summary of the deciding run, with the measurements of all. It is valid if every run was tested and
+    /// is within the thresholds, and invalid if one has a [`Failure`]. If the incident does not apply, it is neither.
+    #[serde(flatten)]
+    pub combined: RunSummary,
     pub failures: Vec<Failure>,
-    /// The violations that the configuration does not explain.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub suspected_bugs: BTreeSet<Anomaly>,
     /// The number of runs that have a verdict.
     pub runs: usize,
     pub failed_runs: usize,
-    pub acked: Option<u64>,
-    pub lost: Option<u64>,
-    /// The length of the time in which the lost records were acknowledged.
-    pub lost_ms: Option<u64>,
-    /// The records that were sent with acks=0 and are not in the log.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub missing: Option<u64>,
-    pub duplicated: Option<u64>,
-    pub reordered: Option<u64>,
-    /// The worst figures of the runs, with what ended them.
-    #[serde(flatten)]
-    pub figures: Figures,
-    pub latency_p50_ms: Option<f64>,
-    pub latency_p99_ms: Option<f64>,
-    /// The writes during faults on sites, in the run that decided the status.
-    #[serde(flatten)]
-    pub sites: SiteMeasures,
-    /// What that run did to a mirror.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub mirror: Option<MirrorFigures>,
-    /// The report of the run that decided the status, relative to the audit's directory.
+    /// The report of the deciding run, relative to the audit's directory.
     pub evidence: Option<String>,
     pub wall_ms: u64,
     /// A site whose loss the runs leave open, if the incident is inconclusive.
@@ -76,7 +36,15 @@ pub(crate) struct Summary {
     pub untested_site: Option<UntestedSite>,
 }
 
-/// What one run contributes to a [`Summary`].
+impl Deref for IncidentSummary {
+    type Target = RunSummary;
+
+    fn deref(&self) -> &RunSummary {
+        &self.combined
+    }
+}
+
+/// What one run contributes to an [`IncidentSummary`].
 struct CheckedRun<'a, K> {
     record: &'a RunRecord<K>,
     failures: Vec<Failure>,
@@ -86,7 +54,7 @@ struct CheckedRun<'a, K> {
 
 impl<'a, K> CheckedRun<'a, K> {
     fn new(record: &'a RunRecord<K>, limits: &Thresholds) -> Self {
-        let run = record.measurements();
+        let run = record.finished();
         let untested_site = run.and_then(UntestedSite::of);
         Self {
             record,
@@ -105,8 +73,8 @@ impl<'a, K> CheckedRun<'a, K> {
     }
 }
 
-/// Returns the status of an incident that should have `planned` runs, and why it was not tested.
-fn conclude<K>(runs: &[CheckedRun<'_, K>], planned: usize) -> (Status, Option<String>) {
+/// Returns the validity of an incident that should have `planned` runs, and why it was not tested.
+fn conclude<K>(runs: &[CheckedRun<'_, K>], planned: usize) -> (Option<Validity>, Option<String>) {
     let mut parts: Vec<Coverage> = runs.iter().map(|run| run.coverage.clone()).collect();
     if runs.len() < planned {
         parts.push(Coverage::NotTested(RUNS_MISSING.to_owned().into()));
@@ -114,14 +82,14 @@ fn conclude<K>(runs: &[CheckedRun<'_, K>], planned: usize) -> (Status, Option<St
     let conclusion = Conclusion::new(runs.iter().any(CheckedRun::has_failed), parts);
     let unexercised = runs.iter().find(|run| !run.is_exercised());
     match (conclusion.valid, unexercised.map(|run| &run.record.outcome)) {
-        (Validity::Invalid, _) => (Status::Failed, None),
+        (Validity::Invalid, _) => (Some(Validity::Invalid), None),
         // Only a first run may reveal the facts that make the later ones pointless.
-        (_, Some(RunEnd::NotApplicable(reason))) => (Status::NotApplicable, Some(reason.clone())),
+        (_, Some(RunEnd::NotApplicable(reason))) => (None, Some(reason.clone())),
         (Validity::Unknown, _) => (
-            Status::Inconclusive,
+            Some(Validity::Unknown),
             conclusion.not_tested.first().map(ToString::to_string),
         ),
-        (Validity::Valid, _) => (Status::Survived, None),
+        (Validity::Valid, _) => (Some(Validity::Valid), None),
     }
 }
 
@@ -146,59 +114,39 @@ fn distinct_failures<K>(runs: &[CheckedRun<'_, K>]) -> Vec<Failure> {
     failures
 }
 
-impl Summary {
+impl IncidentSummary {
     /// Combines the records of an incident that should have `planned` runs.
     pub(crate) fn new<K>(records: &[&RunRecord<K>], planned: usize, limits: &Thresholds) -> Self {
         let checked: Vec<_> = records
             .iter()
             .map(|record| CheckedRun::new(record, limits))
             .collect();
-        let (status, reason) = conclude(&checked, planned);
+        let (valid, reason) = conclude(&checked, planned);
         let decisive = decisive(&checked);
-        let untested_site = match status {
-            Status::Inconclusive => checked.iter().find_map(|run| run.untested_site.clone()),
+        let untested_site = match valid {
+            Some(Validity::Unknown) => checked.iter().find_map(|run| run.untested_site.clone()),
             _ => None,
         };
-        let runs: Vec<&Measurements> = records
-            .iter()
-            .filter_map(|record| record.measurements())
-            .collect();
-        let sum = |get: fn(&Measurements) -> _| sum_measured(runs.iter().map(|run| get(run)));
-        let max =
-            |get: fn(&Measurements) -> Option<u64>| runs.iter().filter_map(|run| get(run)).max();
-        let slowest = |get: fn(&Measurements) -> Option<f64>| {
-            runs.iter().filter_map(|run| get(run)).reduce(f64::max)
-        };
-        let decisive_run = decisive.and_then(|record| record.measurements());
-        let result = match status {
-            Status::NotApplicable => None,
-            _ => decisive.map_or(Some(Outcome::Incomplete), RunRecord::result),
+        let finished = records.iter().filter_map(|record| record.finished());
+        let runs = Vec::from_iter(finished.map(|run| &run.summary));
+        let decisive_run = decisive.and_then(RunRecord::finished);
+        let main = decisive_run.map_or_else(RunSummary::default, |run| run.summary.clone());
+        let result = match valid {
+            None => Outcome::NotApplicable,
+            Some(_) => decisive.map_or(Outcome::Incomplete, RunRecord::result),
         };
         Self {
-            result,
-            status,
-            reason,
+            combined: RunSummary {
+                result,
+                valid,
+                reason,
+                not_tested: None,
+                ..main.combine(&runs)
+            },
             untested_site,
             failures: distinct_failures(&checked),
-            suspected_bugs: runs
-                .iter()
-                .flat_map(|run| run.detail.suspected_bugs.iter().copied())
-                .collect(),
             runs: runs.len(),
             failed_runs: checked.iter().filter(|run| run.has_failed()).count(),
-            acked: sum(|run| run.totals.acked),
-            lost: sum(|run| run.totals.lost_acked),
-            lost_ms: max(|run| run.totals.lost_ms),
-            missing: sum(|run| run.detail.missing_unacknowledged),
-            duplicated: sum(|run| run.totals.duplicates),
-            reordered: sum(|run| run.reordered),
-            figures: Figures::worst(runs.iter().map(|run| &run.figures)),
-            latency_p50_ms: slowest(|run| run.totals.latency_ms.p50),
-            latency_p99_ms: slowest(|run| run.totals.latency_ms.p99),
-            sites: decisive_run
-                .map(|run| run.detail.sites.clone())
-                .unwrap_or_default(),
-            mirror: decisive_run.and_then(|run| run.detail.mirror.clone()),
             evidence: decisive.and_then(|record| record.report()),
             wall_ms: records.iter().map(|record| record.wall_ms).sum(),
         }
@@ -221,7 +169,7 @@ impl Summary {
 
     /// Returns the mean loss of the runs that failed.
     pub(crate) fn lost_per_run(&self) -> Option<u64> {
-        self.per_failed_run(self.lost)
+        self.per_failed_run(self.totals.lost_acked)
     }
 
     fn per_failed_run(&self, sum: Option<u64>) -> Option<u64> {
@@ -245,7 +193,7 @@ impl Summary {
             | Some(
                 LossFigure::Measured { .. }
                 | LossFigure::Staged {
-                    exposure: Exposure::RandomFaults,
+                    exposure: Exposure::Schedule,
                 },
             ) => None,
             Some(figure) => Some(figure.to_string()),
@@ -282,7 +230,7 @@ impl Summary {
             && match kind {
                 FailureKind::Loss => self.lost_per_run() > Some(limits.max_lost),
                 FailureKind::Duplicates => {
-                    self.per_failed_run(self.duplicated) > limits.max_duplicates
+                    self.per_failed_run(self.totals.duplicates) > limits.max_duplicates
                 }
                 FailureKind::Downtime => self.figures.own_downtime_ms() > limits.max_downtime_ms,
                 _ => true,
@@ -293,7 +241,7 @@ impl Summary {
     pub(crate) fn primary_downtime_ms(&self) -> Option<u64> {
         let has_failover = self.mirror.as_ref()?.writes_resumed_ms.is_some();
         // An inconclusive scenario may have ended between the loss of the primary and the failover.
-        let is_known = !has_failover && self.status != Status::Inconclusive;
+        let is_known = !has_failover && !self.is_inconclusive();
         if is_known {
             self.write_downtime_ms()
         } else {
@@ -313,15 +261,12 @@ impl Summary {
         Vec::from_iter(failures.chain(self.reason.as_deref())).join("; ")
     }
 
-    /// Returns the words of the result, as the page of the run that decided it has them.
-    pub(crate) fn result_words(&self) -> String {
-        self.result
-            .map_or_else(|| "not applicable".to_owned(), |result| result.to_string())
-    }
-
     /// Returns the words of the result, and what the audit makes of it where they do not imply that.
     pub(crate) fn audit_label(&self) -> String {
-        join([self.result_words().as_str(), self.audit_remark()], "; ")
+        join(
+            [self.result.to_string().as_str(), self.audit_remark()],
+            "; ",
+        )
     }
 
     fn audit_remark(&self) -> &'static str {
@@ -331,19 +276,26 @@ impl Summary {
                 FailureKind::Downtime | FailureKind::Duplicates
             )
         };
-        let Some(result) = self.result else {
-            return "";
-        };
-        match (self.status, result) {
+        match (self.valid, self.result) {
             (_, Outcome::Forbidden(_)) => "",
-            (Status::Failed, Outcome::Permitted(_)) if !self.failures.iter().all(is_limit) => "",
-            (Status::Failed, _) if self.has_only(FailureKind::Downtime) => "too much downtime",
-            (Status::Failed, _) => "over the limit",
-            (Status::Inconclusive, Outcome::Passed | Outcome::Permitted(_)) => "not fully tested",
-            (Status::Survived, Outcome::Permitted(Effect::Loss)) if self.loses_on_purpose() => {
+            (Some(Validity::Invalid), Outcome::Permitted(_))
+                if !self.failures.iter().all(is_limit) =>
+            {
+                ""
+            }
+            (Some(Validity::Invalid), _) if self.has_only(FailureKind::Downtime) => {
+                "too much downtime"
+            }
+            (Some(Validity::Invalid), _) => "over the limit",
+            (Some(Validity::Unknown), Outcome::Passed | Outcome::Permitted(_)) => {
+                "not fully tested"
+            }
+            (Some(Validity::Valid), Outcome::Permitted(Effect::Loss))
+                if self.loses_on_purpose() =>
+            {
                 "on purpose"
             }
-            (Status::Survived, Outcome::Permitted(Effect::Loss | Effect::Outage)) => {
+            (Some(Validity::Valid), Outcome::Permitted(Effect::Loss | Effect::Outage)) => {
                 "within limits"
             }
             _ => "",

@@ -4,14 +4,16 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers::cause::{CauseKind, CauseSummary};
 use plimsoll_checkers::clients::BACKLOG_COUNT;
+use plimsoll_checkers::history::Model;
 use plimsoll_checkers::history::pipeline::ControlRuns;
 use plimsoll_checkers::mirror::{Alarm, GapFigures, MirrorFigures};
-use plimsoll_checkers::{Anomaly, LostSite, Totals, Validity, Verdict};
+use plimsoll_checkers::models::ModelVerdict;
+use plimsoll_checkers::{Anomaly, LostSite, Totals, Validity};
 use plimsoll_clusters::{ProjectTopic, VolatileData, resolve};
 use plimsoll_engine::usage::{NotApplicable, Unsupported};
-use plimsoll_report::figures::{DowntimeFigure, Figures, LossFigure, Until};
-use plimsoll_report::{Effect, Outcome};
-use plimsoll_run::{ClusterFacts, Finished};
+use plimsoll_report::figures::{DowntimeFigure, LossFigure, Until};
+use plimsoll_report::{Effect, Outcome, RunSummary};
+use plimsoll_run::{ClusterFacts, FinishedRun, PipelineFacts};
 use plimsoll_spec::options::{Key, Overrides};
 use plimsoll_spec::scenario::{INCIDENTS, MIRROR_INCIDENTS};
 
@@ -25,11 +27,10 @@ use super::report::headline::limits_of_pass;
 use super::result::{AuditResult, Recommendation};
 use super::run_key::{AuditRecord, RunKey};
 use super::setup::workload;
-use super::summary::Status;
 use super::thresholds::Thresholds;
 use crate::driver::Header;
 use crate::driver::progress::{self, Pace};
-use crate::driver::record::{Measurements, RunEnd, WorkloadFigures};
+use crate::driver::record::{RunEnd, for_log};
 
 fn overrides(line: &str) -> Overrides {
     line.parse().unwrap()
@@ -54,21 +55,24 @@ pub(super) fn manifest(incidents: &[&str]) -> AuditManifest {
 }
 
 /// Gives `run` the figures of its totals and stalls, unless the test has set others.
-fn add_figures(run: &mut Measurements) {
+fn add_figures(run: &mut FinishedRun) {
     let downtime = |ms: Option<u64>, stalled_ms: Option<u64>| match stalled_ms {
         Some(_) => Some(DowntimeFigure::Open(Until::Healed { recovery_ms: ms })),
         None => ms.map(|ms| DowntimeFigure::Measured { ms }),
     };
-    let (totals, figures) = (&run.totals, &mut run.figures);
-    let replaced = run.detail.sites.down_until_replaced_ms();
-    let recovery_ms = run.detail.sites.resumed_after_destruction_ms();
+    let replaced = run.sites.down_until_replaced_ms();
+    let recovery_ms = run.sites.resumed_after_destruction_ms();
+    let (totals, figures) = (&run.summary.totals, &mut run.summary.figures);
     figures.write_downtime = (figures.write_downtime)
         .or(replaced.and(Some(DowntimeFigure::Open(Until::Replaced))))
         .or(downtime(
             recovery_ms.or(totals.unavailable_ms),
-            run.writes_stalled_ms,
+            run.scenario.writes_stalled_ms,
         ));
-    let reads = downtime(totals.reads_unavailable_ms, run.consumers_stalled_ms);
+    let reads = downtime(
+        totals.reads_unavailable_ms,
+        run.scenario.consumers_stalled_ms,
+    );
     figures.read_downtime = figures.read_downtime.or(reads);
     let ms = totals.lost_ms;
     let loss = totals
@@ -78,32 +82,21 @@ fn add_figures(run: &mut Measurements) {
 }
 
 /// Returns a valid run on three brokers with Kafka's default `min.insync.replicas`.
-pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> RunEnd {
-    let mut run = Measurements {
-        result: Outcome::Passed,
-        cause: String::new(),
-        finding: None,
-        valid: Validity::Valid,
-        reason: None,
-        not_tested: None,
-        violations: Vec::new(),
-        totals: Totals {
-            acked: Some(100),
-            lost_acked: Some(0),
-            faults: Some(1),
-            unavailable_ms: Some(9000),
-            reads_unavailable_ms: Some(9000),
-            ..Totals::default()
+pub(crate) fn run(edit: impl FnOnce(&mut FinishedRun)) -> RunEnd {
+    let mut run = FinishedRun {
+        summary: RunSummary {
+            result: Outcome::Passed,
+            valid: Some(Validity::Valid),
+            totals: Totals {
+                acked: Some(100),
+                lost_acked: Some(0),
+                faults: Some(1),
+                unavailable_ms: Some(9000),
+                reads_unavailable_ms: Some(9000),
+                ..Totals::default()
+            },
+            ..RunSummary::default()
         },
-        figures: Figures::default(),
-        reordered: None,
-        writes_stalled_ms: None,
-        consumers_stalled_ms: None,
-        lacked_replica: false,
-        fatal_exit: None,
-        stalled_rack: None,
-        incident_ms: 0,
-        tested_system: Default::default(),
         facts: ClusterFacts {
             brokers: 3,
             replication_factor: 3,
@@ -113,15 +106,7 @@ pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> RunEnd {
             offsets_replication_factor: Some(1),
             ..ClusterFacts::default()
         },
-        site_map: None,
-        tests_producer: false,
-        settings: BTreeMap::new(),
-        services: BTreeMap::new(),
-        situations: Default::default(),
-        loss_cause_kind: None,
-        speed: Vec::new(),
-        timeline: Default::default(),
-        detail: Default::default(),
+        ..FinishedRun::default()
     };
     edit(&mut run);
     add_figures(&mut run);
@@ -131,7 +116,7 @@ pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> RunEnd {
     RunEnd::Measured(Box::new(run))
 }
 
-fn measurements(edit: impl FnOnce(&mut Measurements)) -> Measurements {
+fn finished(edit: impl FnOnce(&mut FinishedRun)) -> FinishedRun {
     match run(edit) {
         RunEnd::Measured(run) => *run,
         other => panic!("{other:?}"),
@@ -150,10 +135,14 @@ pub(super) fn volatile_data(is_on_anonymous_volumes: bool) -> BTreeMap<String, V
 }
 
 /// Returns the result that the report of a run with these measurements would show.
-fn result_of(run: &Measurements) -> Outcome {
-    let lost = run.totals.lost_acked.or(run.detail.missing_unacknowledged);
-    let has_stalled = run.writes_stalled_ms.or(run.consumers_stalled_ms).is_some();
-    match run.valid {
+fn result_of(run: &FinishedRun) -> Outcome {
+    let lost = run.totals.lost_acked.or(run.missing_unacknowledged);
+    let has_stalled = run
+        .scenario
+        .writes_stalled_ms
+        .or(run.scenario.consumers_stalled_ms)
+        .is_some();
+    match run.valid.unwrap() {
         Validity::Invalid if lost > Some(0) => Outcome::Forbidden(Effect::Loss),
         Validity::Invalid => Outcome::Forbidden(Effect::Anomaly),
         Validity::Unknown => Outcome::Inconclusive,
@@ -173,8 +162,8 @@ pub(super) fn losing(count: u64) -> RunEnd {
 /// Returns a run that violates a guarantee. Without `bugs`, its configuration explains that.
 pub(super) fn with_bugs(bugs: &[Anomaly]) -> RunEnd {
     run(|run| {
-        (run.valid, run.totals.lost_acked) = (Validity::Invalid, Some(1));
-        run.detail.suspected_bugs = bugs.iter().copied().collect();
+        (run.valid, run.totals.lost_acked) = (Some(Validity::Invalid), Some(1));
+        run.suspected_bugs = bugs.iter().copied().collect();
     })
 }
 
@@ -273,7 +262,10 @@ fn an_incident_without_a_conclusive_run_never_counts_as_survived() {
     let manifest = manifest(&["broker-crash", "long-pause"]);
     for (outcome, valid) in [
         (RunEnd::Error("no Java".to_owned()), Validity::Unknown),
-        (run(|run| run.valid = Validity::Unknown), Validity::Unknown),
+        (
+            run(|run| run.valid = Some(Validity::Unknown)),
+            Validity::Unknown,
+        ),
         (run(|run| run.totals.faults = Some(0)), Validity::Unknown),
         (RunEnd::Unsupported("no lab".to_owned()), Validity::Unknown),
         (
@@ -286,7 +278,7 @@ fn an_incident_without_a_conclusive_run_never_counts_as_survived() {
             _ => losing(0),
         });
         assert_eq!(
-            (result.count(Status::Survived), result.valid),
+            (result.count(Some(Validity::Valid)), result.valid),
             (1, valid),
             "{outcome:?}"
         );
@@ -359,7 +351,7 @@ fn one_failed_run_fails_the_incident_unless_the_threshold_allows_it() {
     let result = audit(&manifest, outcome);
     let summary = &result.incidents[0].summary;
     assert_eq!(
-        (result.valid, summary.failed_runs, summary.lost),
+        (result.valid, summary.failed_runs, summary.totals.lost_acked),
         (Validity::Invalid, 1, Some(5))
     );
     assert!(!recommendation(&result, 0).verified);
@@ -392,7 +384,7 @@ fn changes_are_added_only_until_the_incident_survives() {
 #[test]
 fn a_change_whose_rerun_failed_or_was_inconclusive_is_not_verified() {
     let manifest = manifest(&["power-outage"]);
-    for rerun in [losing(3), run(|run| run.valid = Validity::Unknown)] {
+    for rerun in [losing(3), run(|run| run.valid = Some(Validity::Unknown))] {
         let result = audit(&manifest, |key| {
             if key.changes.is_empty() {
                 losing(9)
@@ -409,7 +401,9 @@ fn changes_that_work_alone_are_also_rerun_together() {
     let result = audit(
         &manifest(&["coordinator-loss", "lagging-followers"]),
         |key| match (key.incident.as_str(), key.changes.len()) {
-            ("coordinator-loss", 0 | 2) => run(|run| run.consumers_stalled_ms = Some(78_000)),
+            ("coordinator-loss", 0 | 2) => {
+                run(|run| run.scenario.consumers_stalled_ms = Some(78_000))
+            }
             ("lagging-followers", 0) => losing(7),
             _ => losing(0),
         },
@@ -422,11 +416,11 @@ fn changes_that_work_alone_are_also_rerun_together() {
         recommendation(&result, index)
             .with_all_changes
             .as_ref()
-            .map(|summary| summary.status)
+            .map(|summary| summary.valid)
     };
     assert_eq!(
         [together(0), together(1)],
-        [Some(Status::Failed), Some(Status::Survived)]
+        [Some(Some(Validity::Invalid)), Some(Some(Validity::Valid))]
     );
     assert!(!result.new_cluster.unwrap().verified);
 }
@@ -555,7 +549,7 @@ fn only_a_regression_from_the_baseline_fails_an_audit() {
         (losing(1), losing(50), Validity::Invalid),
         (
             losing(0),
-            run(|run| run.valid = Validity::Invalid),
+            run(|run| run.valid = Some(Validity::Invalid)),
             Validity::Invalid,
         ),
         (
@@ -615,7 +609,7 @@ fn a_change_replaces_the_users_value_and_nothing_else() {
 #[test]
 fn a_compose_override_has_only_the_settings_that_come_from_the_file() {
     let setup = overrides("system=compose:x.yml topic-config=min.insync.replicas=1");
-    let run = measurements(|run| run.services = [("a".to_owned(), "KAFKA_CFG_".to_owned())].into());
+    let run = finished(|run| run.services = [("a".to_owned(), "KAFKA_CFG_".to_owned())].into());
     let file = |changes: &[Change]| change::compose_override(changes, &setup, &run);
     assert_eq!(file(&[Change::MinInsync(2), Change::AcksAll]), None);
     assert_eq!(
@@ -629,7 +623,7 @@ fn a_change_that_breaks_a_broker_crash_is_not_recommended() {
     let result = audit(&manifest(&["lagging-followers"]), |key| {
         match (key.incident.as_str(), key.changes.len()) {
             ("lagging-followers", 0) => losing(7),
-            ("broker-crash", 1) => run(|run| run.writes_stalled_ms = Some(78_000)),
+            ("broker-crash", 1) => run(|run| run.scenario.writes_stalled_ms = Some(78_000)),
             _ => losing(0),
         }
     });
@@ -689,7 +683,7 @@ fn a_slow_rerun_that_is_inconclusive_does_not_verify_the_fix_for_a_loss() {
         if key.changes.is_empty() {
             losing(9)
         } else {
-            run(|run| run.valid = Validity::Unknown)
+            run(|run| run.valid = Some(Validity::Unknown))
         }
     });
     assert!(!recommendation(&result, 0).verified);
@@ -751,7 +745,7 @@ fn too_much_downtime_is_no_worse_than_writes_that_never_resumed() {
         max_downtime_ms: Some(1000),
         ..Thresholds::default()
     };
-    let stopped = run(|run| run.writes_stalled_ms = Some(9000));
+    let stopped = run(|run| run.scenario.writes_stalled_ms = Some(9000));
     assert_eq!(regression((&stopped, limits), (&losing(0), limits)), None);
     assert!(regression((&losing(0), limits), (&stopped, limits)).is_some());
 }
@@ -800,18 +794,18 @@ fn a_regression_says_if_the_limit_has_become_stricter() {
 fn a_crash_that_missed_is_repeated_and_never_counts_as_survived() {
     let manifest = manifest(&["post-commit-crash"]);
     for (misses, lost, status) in [
-        (1, 0, Status::Survived),
-        (4, 1, Status::Failed),
-        (5, 0, Status::Inconclusive),
+        (1, 0, Some(Validity::Valid)),
+        (4, 1, Some(Validity::Invalid)),
+        (5, 0, Some(Validity::Unknown)),
     ] {
         let result = audit(&manifest, |key| {
             if key.number < misses {
-                run(|run| run.detail.missed_count = Some(1))
+                run(|run| run.pipeline.missed_count = Some(1))
             } else {
                 losing(lost)
             }
         });
-        assert_eq!(result.incidents[0].summary.status, status, "{misses}");
+        assert_eq!(result.incidents[0].summary.valid, status, "{misses}");
     }
 }
 
@@ -822,55 +816,35 @@ fn early_commits_prevent_a_pass_until_a_crash_of_any_incident_has_hit_one() {
         let result = audit(&manifest, |key| {
             run(|run| {
                 if key.incident == "rebalance" {
-                    run.detail.early_commit_count = Some(3);
+                    run.pipeline.early_commit_count = Some(3);
                 } else {
-                    run.detail.early_commit_count = crashes;
-                    run.detail.early_crash_count = crashes;
+                    run.pipeline.early_commit_count = crashes;
+                    run.pipeline.early_crash_count = crashes;
                 }
             })
         });
         assert_eq!(result.valid, valid, "{crashes:?}");
-        assert_eq!(result.incidents[0].summary.status, Status::Survived);
+        assert_eq!(result.incidents[0].summary.valid, Some(Validity::Valid));
     }
 }
 
 /// Returns what the driver reads from a valid run with these `counts`, which measured no read downtime.
 fn read_from_verdict(counts: &[(&'static str, u64)]) -> RunEnd {
-    let mut verdict = Verdict::new(WorkloadFigures::default());
+    let mut verdict = ModelVerdict::of(Model::Pipeline);
     verdict.totals.faults = Some(1);
     verdict.totals.unavailable_ms = Some(0);
     for &(name, count) in counts {
         verdict.counts.insert(name, count);
     }
-    let finished = Finished {
-        figures: Figures {
-            write_downtime: Some(DowntimeFigure::Measured { ms: 0 }),
-            ..Figures::default()
-        },
-        verdict: serde_json::to_value(verdict).unwrap(),
-        outcome: Outcome::Passed,
-        headline: String::new(),
-        dir: Default::default(),
-        cause: String::new(),
-        tested_system: Default::default(),
-        system_version: String::new(),
-        upgrade_version: None,
-        client: None,
-        examples: Vec::new(),
-        facts: ClusterFacts::default(),
-        site_map: None,
-        timeline: Default::default(),
+    let verdict = verdict.into();
+    let mut run = FinishedRun {
+        summary: RunSummary::of_verdict(&verdict, Outcome::Passed),
+        pipeline: PipelineFacts::new(&verdict),
         tests_application: true,
-        tests_producer: false,
-        settings: BTreeMap::new(),
-        services: BTreeMap::new(),
-        missing_features: Default::default(),
-        situations: Default::default(),
-        fault_kinds: BTreeMap::new(),
-        injected: Default::default(),
-        scenario: None,
+        ..FinishedRun::default()
     };
-    RunEnd::Measured(Box::new(Measurements::new(finished).unwrap()))
+    run.figures.write_downtime = Some(DowntimeFigure::Measured { ms: 0 });
+    RunEnd::Measured(Box::new(for_log(run)))
 }
 
 #[test]
@@ -879,11 +853,11 @@ fn a_limit_on_downtime_does_not_apply_to_a_run_that_tested_only_progress() {
     manifest.overrides = overrides("app=shop");
     manifest.thresholds.max_downtime_ms = Some(30_000);
     for (counts, status) in [
-        (&[(BACKLOG_COUNT, 500)][..], Status::Survived),
-        (&[][..], Status::Inconclusive),
+        (&[(BACKLOG_COUNT, 500)][..], Some(Validity::Valid)),
+        (&[][..], Some(Validity::Unknown)),
     ] {
         let result = audit(&manifest, |_| read_from_verdict(counts));
-        assert_eq!(result.incidents[0].summary.status, status);
+        assert_eq!(result.incidents[0].summary.valid, status);
     }
 }
 
@@ -896,9 +870,9 @@ fn a_failover_is_survived_only_with_acks_all_or_without_followers() {
     ] {
         let result = audit(&manifest(&["failover"]), |key| {
             run(|run| {
-                (run.detail.output_acks, run.facts.replication_factor) = (acks, replicas);
+                (run.pipeline.output_acks, run.facts.replication_factor) = (acks, replicas);
                 note_hidden_loss(&overrides("app=x"), &key.incident, run);
-                assert_eq!(run.valid, Validity::Valid, "the verdict stays");
+                assert!(run.is_valid(), "the verdict stays");
             })
         });
         assert_eq!(result.valid, valid, "{acks:?} {replicas}");
@@ -918,7 +892,7 @@ fn a_crash_that_missed_the_records_at_risk_is_not_survived() {
         let result = audit(&manifest, |_| {
             run(|run| {
                 run.totals.lost_acked = Some(lost);
-                run.detail.records_at_risk = is_at_risk.then(Default::default);
+                run.records_at_risk = is_at_risk.then(Default::default);
                 note_hidden_loss(&manifest.overrides, incident, run);
             })
         });
@@ -1018,7 +992,7 @@ fn one_bug_is_one_finding_whichever_incidents_showed_it() {
         },
         run_dir: Some(incident.to_owned()),
         wall_ms: 0,
-        outcome: run(|run| run.detail.input_causes = vec![with_cause(kind, inputs)]),
+        outcome: run(|run| run.pipeline.input_causes = vec![with_cause(kind, inputs)]),
     });
     let [first, second] = &super::findings::group(&[], records.iter())[..] else {
         panic!("expected two findings");
@@ -1035,12 +1009,12 @@ fn one_bug_is_one_finding_whichever_incidents_showed_it() {
 #[test]
 fn a_finding_counts_the_runs_of_its_incident_that_failed_in_another_way() {
     use CauseKind::{IgnoredDeliveryError, Stalled};
-    let with_cause = |kind| run(|run| run.detail.input_causes = vec![with_cause(kind, 1)]);
+    let with_cause = |kind| run(|run| run.pipeline.input_causes = vec![with_cause(kind, 1)]);
     let runs = [
         ("rejected-output", with_cause(Stalled)),
         ("rejected-output", with_cause(IgnoredDeliveryError)),
         ("zombie", with_cause(Stalled)),
-        ("zombie", run(|run| run.valid = Validity::Unknown)),
+        ("zombie", run(|run| run.valid = Some(Validity::Unknown))),
     ];
     let records = runs.map(|(incident, outcome)| AuditRecord {
         key: RunKey {
@@ -1115,25 +1089,25 @@ fn a_cluster_that_turns_out_to_have_no_sites_gets_one_row_for_them() {
         "broker-crash" => losing(0),
         _ => RunEnd::NotApplicable(String::new()),
     };
-    assert_eq!(audit(&manifest, outcome).count(Status::NotApplicable), 1);
+    assert_eq!(audit(&manifest, outcome).count(None), 1);
     manifest.are_required = true;
-    assert_eq!(audit(&manifest, outcome).count(Status::NotApplicable), 3);
+    assert_eq!(audit(&manifest, outcome).count(None), 3);
 }
 
 #[test]
 fn writes_may_stop_until_a_destroyed_site_is_replaced_but_none_may_be_lost() {
-    for (lost, status) in [(0, Status::Survived), (5, Status::Failed)] {
+    for (lost, status) in [(0, Some(Validity::Valid)), (5, Some(Validity::Invalid))] {
         let result = audit(&manifest(&["site-destroyed"]), |_| {
             run(|run| {
                 (run.facts.site_count, run.totals.lost_acked) = (2, Some(lost));
-                run.writes_stalled_ms = Some(10_000);
-                run.detail.sites.destroyed_sites = vec![LostSite {
+                run.scenario.writes_stalled_ms = Some(10_000);
+                run.sites.destroyed_sites = vec![LostSite {
                     site: "west".to_owned(),
                     writes: None,
                 }];
             })
         });
-        assert_eq!(result.incidents[0].summary.status, status);
+        assert_eq!(result.incidents[0].summary.valid, status);
     }
 }
 
@@ -1176,8 +1150,8 @@ fn a_setting_of_a_topic_that_the_project_creates_is_changed_on_that_topic() {
 #[test]
 fn a_failed_job_prevents_a_pass_unless_the_user_has_chosen_the_topic() {
     for (setup, status) in [
-        ("", Status::Inconclusive),
-        ("like-topic=orders", Status::Survived),
+        ("", Some(Validity::Unknown)),
+        ("like-topic=orders", Some(Validity::Valid)),
     ] {
         let result = audit(&manifest(&["broker-crash"]), |key| {
             run(|run| {
@@ -1185,7 +1159,7 @@ fn a_failed_job_prevents_a_pass_unless_the_user_has_chosen_the_topic() {
                 note_hidden_loss(&overrides(setup), &key.incident, run);
             })
         });
-        assert_eq!(result.incidents[0].summary.status, status, "{setup}");
+        assert_eq!(result.incidents[0].summary.valid, status, "{setup}");
     }
 }
 
@@ -1193,33 +1167,36 @@ fn a_failed_job_prevents_a_pass_unless_the_user_has_chosen_the_topic() {
 fn a_cluster_that_does_not_start_again_fails_the_audit_even_with_one_broker() {
     let result = audit(&manifest(&["broker-crash"]), |_| {
         run(|run| {
-            (run.valid, run.facts.brokers) = (Validity::Unknown, 1);
-            run.fatal_exit = Some("n1 did not start again: Invalid cluster.id".to_owned());
+            (run.valid, run.facts.brokers) = (Some(Validity::Unknown), 1);
+            run.scenario.fatal_exit = Some("n1 did not start again: Invalid cluster.id".to_owned());
         })
     });
     let summary = &result.incidents[0].summary;
-    assert_eq!(summary.status, Status::Failed);
+    assert_eq!(summary.valid, Some(Validity::Invalid));
     assert!(summary.failures[0].message.contains("Invalid cluster.id"));
 }
 
 #[test]
 fn a_partition_without_a_running_replica_fails_the_audit_unless_there_is_only_one_broker() {
     for (brokers, limit_ms, status) in [
-        (3, None, Status::Failed),
-        (1, None, Status::Survived),
-        (1, Some(5_000), Status::Failed),
+        (3, None, Some(Validity::Invalid)),
+        (1, None, Some(Validity::Valid)),
+        (1, Some(5_000), Some(Validity::Invalid)),
     ] {
         let mut manifest = manifest(&["broker-crash"]);
         manifest.thresholds.max_downtime_ms = limit_ms;
         let result = audit(&manifest, |_| {
             run(|run| {
-                (run.writes_stalled_ms, run.consumers_stalled_ms) = (Some(0), Some(0));
-                (run.lacked_replica, run.facts.brokers) = (true, brokers);
+                (
+                    run.scenario.writes_stalled_ms,
+                    run.scenario.consumers_stalled_ms,
+                ) = (Some(0), Some(0));
+                (run.scenario.lacked_replica, run.facts.brokers) = (true, brokers);
             })
         });
         let summary = &result.incidents[0].summary;
-        assert_eq!(summary.status, status, "{brokers}");
-        assert_eq!(summary.result, Some(Outcome::Permitted(Effect::Outage)));
+        assert_eq!(summary.valid, status, "{brokers}");
+        assert_eq!(summary.result, Outcome::Permitted(Effect::Outage));
     }
 }
 
@@ -1255,7 +1232,7 @@ fn max_lost_bounds_the_tail_of_a_mirror_but_not_a_gap_and_nothing_is_rerun() {
         });
         run(|run| {
             run.totals.lost_acked = Some(40);
-            run.detail.mirror = Some(MirrorFigures {
+            run.mirror = Some(MirrorFigures {
                 gap,
                 ..MirrorFigures::default()
             });
@@ -1266,9 +1243,9 @@ fn max_lost_bounds_the_tail_of_a_mirror_but_not_a_gap_and_nothing_is_rerun() {
         result
             .incidents
             .iter()
-            .map(|incident| incident.summary.status),
+            .map(|incident| incident.summary.valid),
     );
-    assert_eq!(statuses, [Status::Failed, Status::Survived]);
+    assert_eq!(statuses, [Some(Validity::Invalid), Some(Validity::Valid)]);
     assert!(result.changes.is_empty() && recommendation(&result, 0).text.is_some());
     manifest.thresholds.max_lost = 40;
     assert_eq!(audit(&manifest, outcome).valid, Validity::Valid);
@@ -1278,11 +1255,14 @@ fn max_lost_bounds_the_tail_of_a_mirror_but_not_a_gap_and_nothing_is_rerun() {
 fn the_tail_that_a_slowed_mirror_loses_does_not_count_toward_max_lost() {
     let mut manifest = manifest(&["group-failover"]);
     manifest.overrides = overrides(MIRROR);
-    for (has_slow_link, status) in [(true, Status::Survived), (false, Status::Failed)] {
+    for (has_slow_link, status) in [
+        (true, Some(Validity::Valid)),
+        (false, Some(Validity::Invalid)),
+    ] {
         let outcome = |_: &RunKey| {
             run(|run| {
                 run.totals.lost_acked = Some(40);
-                run.detail.mirror = Some(MirrorFigures {
+                run.mirror = Some(MirrorFigures {
                     tail: 40,
                     has_slow_link,
                     ..MirrorFigures::default()
@@ -1290,7 +1270,7 @@ fn the_tail_that_a_slowed_mirror_loses_does_not_count_toward_max_lost() {
             })
         };
         let result = audit(&manifest, outcome);
-        assert_eq!(result.incidents[0].summary.status, status);
+        assert_eq!(result.incidents[0].summary.valid, status);
     }
 }
 
@@ -1306,9 +1286,9 @@ fn the_recommendation_for_a_mirror_follows_what_it_did_and_not_the_incident() {
     ] {
         let outcome = |_: &RunKey| {
             run(|run| {
-                run.valid = Validity::Invalid;
+                run.valid = Some(Validity::Invalid);
                 run.totals.lost_acked = Some(49);
-                run.detail.mirror = Some(MirrorFigures {
+                run.mirror = Some(MirrorFigures {
                     gap: Some(GapFigures {
                         deleted: 40,
                         skipped,

@@ -1,13 +1,11 @@
 //! The limits of an audit, and the ways in which one run can exceed them.
 
-use plimsoll_checkers::Validity;
 use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_report::figures::{DowntimeFigure, Until};
 use plimsoll_report::numbers::{count, counted, duration_ms};
 use plimsoll_report::text::join;
+use plimsoll_run::FinishedRun;
 use serde::{Deserialize, Serialize};
-
-use crate::driver::record::Measurements;
 
 /// The limits beyond which an incident fails. Each applies to every run.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -50,7 +48,7 @@ impl Thresholds {
     }
 
     /// Returns the ways in which `run` failed.
-    pub(crate) fn failures(&self, run: &Measurements) -> Vec<Failure> {
+    pub(crate) fn failures(&self, run: &FinishedRun) -> Vec<Failure> {
         let mut failures = Vec::new();
         let mut add = |kind, message: Option<String>| {
             failures.extend(message.map(|message| Failure { kind, message }));
@@ -58,13 +56,13 @@ impl Thresholds {
         add(FailureKind::Loss, self.loss(run));
         add(FailureKind::Duplicates, self.duplicates(run));
         // Without writes there is nothing to consume, and a stall says more than its downtime.
-        if let Some(exit) = &run.fatal_exit {
+        if let Some(exit) = &run.scenario.fatal_exit {
             let message = format!("the cluster did not recover, because {exit}");
             add(FailureKind::WritesStopped, Some(message));
         } else if let Some(ms) = self.forbidden_stall_ms(run) {
             add(FailureKind::WritesStopped, Some(stall("writes", ms, run)));
-        } else if let Some(ms) = run.consumers_stalled_ms
-            && !run.lacked_replica
+        } else if let Some(ms) = run.scenario.consumers_stalled_ms
+            && !run.scenario.lacked_replica
         {
             add(
                 FailureKind::ConsumersStopped,
@@ -78,12 +76,12 @@ impl Thresholds {
     }
 
     /// Returns whether `run` showed nothing because of its timing, so that another one may.
-    pub(crate) fn has_missed(&self, run: &Measurements) -> bool {
-        run.detail.missed_count.is_some() && self.failures(run).is_empty()
+    pub(crate) fn has_missed(&self, run: &FinishedRun) -> bool {
+        run.pipeline.missed_count.is_some() && self.failures(run).is_empty()
     }
 
-    fn loss(&self, run: &Measurements) -> Option<String> {
-        let mirror = run.detail.mirror.as_ref();
+    fn loss(&self, run: &FinishedRun) -> Option<String> {
+        let mirror = run.mirror.as_ref();
         let expected = mirror.map_or(0, MirrorFigures::deliberate_loss);
         if let Some(lost) = run.totals.lost_acked
             && lost.saturating_sub(expected) > self.max_lost
@@ -91,16 +89,16 @@ impl Thresholds {
             let acked = counted(run.totals.acked.unwrap_or(lost), "acknowledged record");
             return Some(format!("{} of {acked} lost", count(lost)));
         }
-        let missing = run.detail.missing_unacknowledged?;
+        let missing = run.missing_unacknowledged?;
         (missing > self.max_lost).then(|| format!("{} missing", counted(missing, "record")))
     }
 
-    fn duplicates(&self, run: &Measurements) -> Option<String> {
+    fn duplicates(&self, run: &FinishedRun) -> Option<String> {
         let found = run.totals.duplicates?;
         (found > self.max_duplicates?).then(|| format!("{} duplicated", counted(found, "record")))
     }
 
-    fn downtime(&self, run: &Measurements) -> Option<String> {
+    fn downtime(&self, run: &FinishedRun) -> Option<String> {
         let limit_ms = self.max_downtime_ms?;
         let ms = run.figures.own_downtime_ms().filter(|ms| *ms > limit_ms)?;
         let limit = time(limit_ms);
@@ -116,14 +114,14 @@ impl Thresholds {
     }
 
     /// Returns for how long writes were awaited in vain, unless that is acceptable.
-    fn forbidden_stall_ms(&self, run: &Measurements) -> Option<u64> {
+    fn forbidden_stall_ms(&self, run: &FinishedRun) -> Option<u64> {
         // Nothing can take over from the only broker, so the limit on downtime applies to its restart.
-        if run.lacked_replica && run.facts.brokers == 1 {
+        if run.scenario.lacked_replica && run.facts.brokers == 1 {
             return None;
         }
-        let sites = &run.detail.sites;
+        let sites = &run.sites;
         if sites.destroyed_sites.is_empty() {
-            return run.writes_stalled_ms;
+            return run.scenario.writes_stalled_ms;
         }
         // A cluster may refuse writes without a destroyed site, to avoid losing records. That outage
         // lasts until the site is replaced, so it exceeds any `--max-downtime`.
@@ -132,13 +130,13 @@ impl Thresholds {
 }
 
 /// Says that `clients` were awaited in vain for `ms`.
-fn stall(clients: &str, ms: u64, run: &Measurements) -> String {
-    let fault = match &run.stalled_rack {
-        Some(rack) if !run.detail.sites.sides.is_empty() => format!("site {rack} was cut off"),
+fn stall(clients: &str, ms: u64, run: &FinishedRun) -> String {
+    let fault = match &run.scenario.stalled_rack {
+        Some(rack) if !run.sites.sides.is_empty() => format!("site {rack} was cut off"),
         Some(rack) => format!("site {rack} was down"),
         None => "the fault lasted".to_owned(),
     };
-    if run.lacked_replica {
+    if run.scenario.lacked_replica {
         return format!(
             "{clients} stopped while {fault}, because a partition had no running replica"
         );
@@ -149,12 +147,20 @@ fn stall(clients: &str, ms: u64, run: &Measurements) -> String {
     )
 }
 
-fn violation(run: &Measurements) -> Option<String> {
-    if run.valid != Validity::Invalid {
+fn violation(run: &FinishedRun) -> Option<String> {
+    if !run.is_invalid() {
         return None;
     }
-    let names = || format!("a guarantee was violated ({})", join(&run.violations, ", "));
-    Some(run.finding.clone().unwrap_or_else(names))
+    let names = || {
+        format!(
+            "a guarantee was violated ({})",
+            join(run.violations.keys(), ", ")
+        )
+    };
+    // Only the findings of an application or a mirror are worded for their reader.
+    let has_sentences = run.tests_application || run.mirror.is_some();
+    let finding = run.finding.clone().filter(|_| has_sentences);
+    Some(finding.unwrap_or_else(names))
 }
 
 fn time(ms: u64) -> String {

@@ -4,7 +4,7 @@ use plimsoll_checkers::Validity;
 use plimsoll_checkers::choice::UnknownChoice;
 use strum::{Display, EnumString, IntoStaticStr, VariantNames};
 
-use super::figures::{Figures, PartitionFigures, Share, SideAvailability};
+use super::figures::{Behavior, PartitionFigures, Share, SideAvailability};
 
 /// A side that responded for at least this share of a partition stayed available.
 const AVAILABLE: f64 = 0.8;
@@ -68,12 +68,12 @@ impl CapClass {
     }
 
     /// Classifies a scheme by its minority-side availability and its anomalies.
-    pub(crate) fn classify(figures: &Figures) -> CapClass {
+    pub(crate) fn classify(figures: &Behavior) -> CapClass {
         let served = |share: fn(&SideAvailability) -> Share| minority_served(figures, share);
-        let lost = figures.lost.is_some_and(|lost| lost > 0);
-        let is_invalid = figures.valid == Validity::Invalid;
+        let lost = figures.run.totals.lost_acked.is_some_and(|lost| lost > 0);
+        let is_invalid = figures.run.is_invalid();
         // An anomaly refutes consistency in any run, but only a valid run supports it.
-        let is_valid = figures.valid == Validity::Valid && figures.lost.is_some();
+        let is_valid = figures.run.is_valid() && figures.run.totals.lost_acked.is_some();
         match (served(|side| side.reads), served(|side| side.writes)) {
             (Some(true), Some(true)) => CapClass::Available,
             (Some(true), Some(false)) => CapClass::AvailableForReads,
@@ -91,7 +91,7 @@ impl CapClass {
 }
 
 /// Returns whether a minority side stayed available, or `None` if that is inconclusive.
-fn minority_served(figures: &Figures, share: fn(&SideAvailability) -> Share) -> Option<bool> {
+fn minority_served(figures: &Behavior, share: fn(&SideAvailability) -> Share) -> Option<bool> {
     let leader = &figures.leader_alone;
     let follower = &figures.follower_alone;
     let is_available = |partition: &PartitionFigures| {
@@ -111,27 +111,42 @@ fn minority_served(figures: &Figures, share: fn(&SideAvailability) -> Share) -> 
 
 #[cfg(test)]
 pub(super) mod tests {
+    use plimsoll_checkers::Totals;
+    use plimsoll_report::{Outcome, RunSummary};
+
     use super::*;
 
+    /// Returns the summary of a valid run that lost this many of 500 writes.
+    pub(crate) fn losing(count: u64) -> RunSummary {
+        RunSummary {
+            result: Outcome::Passed,
+            valid: Some(Validity::Valid),
+            totals: Totals {
+                acked: Some(500),
+                lost_acked: Some(count),
+                ..Totals::default()
+            },
+            ..RunSummary::default()
+        }
+    }
+
     /// Returns a valid run in which the isolated leader had this availability.
-    pub(crate) fn figures(reads: f64, writes: f64) -> Figures {
+    pub(crate) fn figures(reads: f64, writes: f64) -> Behavior {
         let side = |reads, writes| SideAvailability {
             reads: Some(reads),
             writes: Some(writes),
             ..SideAvailability::default()
         };
-        Figures {
+        Behavior {
             leader_alone: PartitionFigures {
                 too_short: false,
                 majority: side(0.7, 0.7),
                 minority: side(reads, writes),
             },
             reads: 1_000,
-            acknowledged: 500,
-            lost: Some(0),
+            run: losing(0),
             linearizable: Validity::Valid,
-            valid: Validity::Valid,
-            ..Figures::default()
+            ..Behavior::default()
         }
     }
 
@@ -162,7 +177,7 @@ pub(super) mod tests {
             CapClass::AvailableForWrites
         );
         assert_eq!(CapClass::classify(&figures(1.0, 1.0)), CapClass::Available);
-        let stale = Figures {
+        let stale = Behavior {
             stale_reads: 3,
             ..figures(0.0, 0.0)
         };
@@ -171,7 +186,7 @@ pub(super) mod tests {
 
     #[test]
     fn fresh_reads_are_cp_only_if_they_are_linearizable() {
-        let sessions = Figures {
+        let sessions = Behavior {
             linearizable: Validity::Invalid,
             level: "monotonic-reads".to_owned(),
             sibling_keys: 5,
@@ -179,12 +194,12 @@ pub(super) mod tests {
         };
         assert_eq!(CapClass::classify(&sessions), CapClass::FreshReads);
         assert_eq!(sessions.consistency(), "no stale reads, monotonic-reads");
-        let stale = Figures {
+        let stale = Behavior {
             stale_reads: 1,
             ..sessions.clone()
         };
         assert_eq!(stale.consistency(), "monotonic-reads");
-        let undecided = Figures {
+        let undecided = Behavior {
             linearizable: Validity::Unknown,
             ..sessions
         };
@@ -193,12 +208,12 @@ pub(super) mod tests {
 
     #[test]
     fn writes_that_are_lost_or_become_siblings_are_not_cp() {
-        let lost = Figures {
-            lost: Some(1),
+        let lost = Behavior {
+            run: losing(1),
             ..figures(1.0, 0.4)
         };
         assert_eq!(CapClass::classify(&lost), CapClass::AvailableForReads);
-        let siblings = Figures {
+        let siblings = Behavior {
             sibling_keys: 3,
             ..figures(1.0, 0.0)
         };
@@ -212,14 +227,17 @@ pub(super) mod tests {
             (Validity::Invalid, CapClass::Neither),
         ] {
             assert_eq!(
-                CapClass::classify(&Figures {
-                    valid,
+                CapClass::classify(&Behavior {
+                    run: RunSummary {
+                        valid: Some(valid),
+                        ..losing(0)
+                    },
                     ..figures(0.0, 0.0)
                 }),
                 class
             );
         }
-        let unmeasured = Figures {
+        let unmeasured = Behavior {
             leader_alone: PartitionFigures::default(),
             ..figures(0.0, 0.0)
         };

@@ -5,17 +5,15 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_report::document::Headline;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::join;
-use plimsoll_report::{Effect, Outcome, TestedSystem};
+use plimsoll_report::{Effect, Outcome, RunSummary, TestedSystem};
 
 use crate::driver::exit_code;
 
-/// What one run contributes to the result.
-pub(crate) struct RunSummary {
+/// A run, with the words that the result has for it.
+pub(crate) struct NamedRun {
     /// The scheme, and the round-trip time if that varies.
     pub name: String,
-    pub result: Outcome,
-    /// `None` if the run has no verdict.
-    pub valid: Option<Validity>,
+    pub summary: RunSummary,
     /// What the run showed, in complete sentences.
     pub description: String,
     /// The system's name and version. Empty if the run has no verdict.
@@ -26,25 +24,29 @@ pub(crate) struct RunSummary {
 pub(crate) struct CapConclusion {
     pub outcome: Outcome,
     pub exit: Exit,
-    runs: Vec<RunSummary>,
+    runs: Vec<NamedRun>,
     /// What the report calls one of `runs`.
     noun: &'static str,
 }
 
 impl CapConclusion {
     /// Applies the rule for a pass.
-    pub(crate) fn new(runs: Vec<RunSummary>, noun: &'static str, is_interrupted: bool) -> Self {
+    pub(crate) fn new(runs: Vec<NamedRun>, noun: &'static str, is_interrupted: bool) -> Self {
         let untested = |reason: &str| Coverage::NotTested(reason.to_owned().into());
-        let parts = runs.iter().map(|run| match run.valid {
+        let parts = runs.iter().map(|run| match run.summary.valid {
             Some(Validity::Valid | Validity::Invalid) => Coverage::Exercised,
             Some(Validity::Unknown) | None => untested("a run was not conclusive"),
         });
         let interruption = is_interrupted.then(|| untested("the comparison was interrupted"));
-        let has = |valid: Option<Validity>| runs.iter().any(|run| run.valid == valid);
+        let has = |valid: Option<Validity>| runs.iter().any(|run| run.summary.valid == valid);
         let has_violation = has(Some(Validity::Invalid));
         let valid = Conclusion::new(has_violation, parts.chain(interruption)).valid;
         let exit = exit_code(valid, has(None));
-        let outcome = Outcome::conclude(valid, !is_interrupted, runs.iter().map(|run| run.result));
+        let outcome = Outcome::conclude(
+            valid,
+            !is_interrupted,
+            runs.iter().map(|run| run.summary.result),
+        );
         Self {
             outcome,
             exit,
@@ -62,7 +64,10 @@ impl CapConclusion {
             ..TestedSystem::default()
         };
         headline.system = system.to_string();
-        let worst = self.runs.iter().find(|run| run.result == self.outcome);
+        let worst = self
+            .runs
+            .iter()
+            .find(|run| run.summary.result == self.outcome);
         if let Some(run) = worst
             && self.outcome != Outcome::Passed
         {
@@ -84,6 +89,7 @@ impl CapConclusion {
             Outcome::Inconclusive => "could not be checked in full",
             Outcome::Incomplete => return "The comparison was interrupted.".to_owned(),
             Outcome::Passed
+            | Outcome::NotApplicable
             | Outcome::CanaryMissed
             | Outcome::UnconfirmedFindings
             | Outcome::KnownFindings => {
@@ -96,7 +102,11 @@ impl CapConclusion {
             (Outcome::Permitted(own), Outcome::Permitted(_)) if own > Effect::Outage => true,
             _ => result == self.outcome,
         };
-        let number = self.runs.iter().filter(|run| is_alike(run.result)).count();
+        let number = self
+            .runs
+            .iter()
+            .filter(|run| is_alike(run.summary.result))
+            .count();
         format!("{} {event}.", counted(number as u64, self.noun))
     }
 }
@@ -105,11 +115,14 @@ impl CapConclusion {
 mod tests {
     use super::*;
 
-    fn run(name: &str, result: Outcome, valid: Option<Validity>) -> RunSummary {
-        RunSummary {
+    fn run(name: &str, result: Outcome, valid: Option<Validity>) -> NamedRun {
+        NamedRun {
             name: name.to_owned(),
-            result,
-            valid,
+            summary: RunSummary {
+                result,
+                valid,
+                ..RunSummary::default()
+            },
             description: String::new(),
             system: "etcd 3.5".to_owned(),
         }

@@ -5,13 +5,13 @@ use plimsoll_report::numbers::{count, counted, duration_ms};
 use plimsoll_report::text::{join, text_if};
 
 use super::classification::CapClass;
-use super::figures::{Figures, SideAvailability};
+use super::figures::{Behavior, SideAvailability};
 
 /// Describes how a scheme behaved during the partitions.
-pub(crate) fn describe(figures: &Figures) -> String {
+pub(crate) fn describe(figures: &Behavior) -> String {
     if CapClass::classify(figures) == CapClass::Unknown {
         let default = "the run did not establish loss, linearizability or the availability of an isolated node";
-        let reason = figures.reason.as_deref().unwrap_or(default);
+        let reason = figures.run.reason.as_deref().unwrap_or(default);
         let unclassified = format!("It could not be classified: {reason}.");
         return join([unclassified, anomalies(figures)], " ");
     }
@@ -28,7 +28,7 @@ pub(crate) fn percent(share: f64) -> String {
     format!("{:.0} %", share * 100.0)
 }
 
-fn availability(figures: &Figures) -> String {
+fn availability(figures: &Behavior) -> String {
     let partitions = [figures.leader_alone, figures.follower_alone];
     let [leader, follower] = partitions.map(|partition| served(partition.minority));
     let isolated = if leader == follower {
@@ -65,7 +65,7 @@ fn served(side: SideAvailability) -> String {
 }
 
 /// Returns a sentence for each kind of anomaly that the run had.
-fn anomalies(figures: &Figures) -> String {
+fn anomalies(figures: &Behavior) -> String {
     let age = figures
         .stale_ms_max
         .map(|ms| format!(", by up to {}", duration_ms(ms as f64)));
@@ -75,13 +75,13 @@ fn anomalies(figures: &Figures) -> String {
         count(figures.reads),
         age.unwrap_or_default()
     );
-    let loss = match figures.lost {
+    let loss = match figures.run.totals.lost_acked {
         None => "Loss was not measured.".to_owned(),
         Some(0) => String::new(),
         Some(lost) => format!(
             "It lost at least {} of {} acknowledged writes.",
             count(lost),
-            count(figures.acknowledged)
+            count(figures.acked())
         ),
     };
     let siblings = format!("{} had siblings.", counted(figures.sibling_keys, "key"));
@@ -89,21 +89,19 @@ fn anomalies(figures: &Figures) -> String {
         text_if(figures.stale_reads > 0, stale),
         loss,
         text_if(figures.sibling_keys > 0, siblings),
-        text_if(
-            figures.valid == Validity::Invalid,
-            "It violated its guarantees.",
-        ),
+        text_if(figures.run.is_invalid(), "It violated its guarantees."),
     ];
     join(sentences, " ")
 }
 
-fn guarantees(figures: &Figures) -> String {
+fn guarantees(figures: &Behavior) -> String {
     let order = match figures.linearizable {
         Validity::Valid if anomalies(figures).is_empty() => "The run was linearizable.",
         Validity::Invalid => "The run was not linearizable.",
         _ => "",
     };
-    let was_lucky = figures.lost == Some(0) && figures.loss_permitted == Some(true);
+    let was_lucky =
+        figures.run.totals.lost_acked == Some(0) && figures.run.totals.loss_permitted == Some(true);
     let risk = "It lost no write, but this scheme does not guarantee that.";
     join([order.to_owned(), text_if(was_lucky, risk)], " ")
 }
@@ -111,14 +109,14 @@ fn guarantees(figures: &Figures) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cap::classification::tests::figures;
+    use crate::cap::classification::tests::{figures, losing};
 
     #[test]
     fn description_quantifies_anomalies() {
-        let lossy = Figures {
+        let lossy = Behavior {
             stale_reads: 12,
             stale_ms_max: Some(3_400),
-            lost: Some(7),
+            run: losing(7),
             sibling_keys: 5,
             linearizable: Validity::Invalid,
             ..figures(1.0, 1.0)
@@ -148,10 +146,8 @@ mod tests {
 
     #[test]
     fn a_scheme_that_may_lose_writes_does_not_look_safe() {
-        let lucky = Figures {
-            loss_permitted: Some(true),
-            ..figures(0.0, 0.0)
-        };
+        let mut lucky = figures(0.0, 0.0);
+        lucky.run.totals.loss_permitted = Some(true);
         assert!(describe(&lucky).ends_with("this scheme does not guarantee that."));
     }
 }

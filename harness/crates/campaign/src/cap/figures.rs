@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::Context;
 use plimsoll_checkers::key_value::{
     Convergence, Evidence, ReadLevel, Siblings, Side, SideStats, Staleness, StoreWindow, WindowKind,
 };
 use plimsoll_checkers::{StoredVerdict, Validity};
-use plimsoll_report::{ChangedTimers, Outcome};
+use plimsoll_report::{ChangedTimers, RunSummary};
 use serde::{Deserialize, Serialize};
 
 /// A fraction from 0 to 1, or `None` if there were no requests.
@@ -36,7 +35,9 @@ pub(crate) struct PartitionFigures {
 
 /// The consistency, availability and latency of one replication scheme.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
-pub(crate) struct Figures {
+pub(crate) struct Behavior {
+    /// What every run has, such as its result and its lost writes.
+    pub run: RunSummary,
     /// The network partition that isolates the leader.
     pub leader_alone: PartitionFigures,
     /// The network partition that isolates a follower.
@@ -45,11 +46,6 @@ pub(crate) struct Figures {
     pub stale_reads: u64,
     /// The longest time by which a stale read lagged an acknowledged write.
     pub stale_ms_max: Option<u64>,
-    pub acknowledged: u64,
-    /// Acknowledged writes that are gone; `None` if the final read did not finish.
-    pub lost: Option<u64>,
-    /// Whether the scheme may lose acknowledged writes by design.
-    pub loss_permitted: Option<bool>,
     /// Whether the replicas agreed in the end; `None` if they could not all be read.
     pub agreed: Option<bool>,
     /// The number of keys for which a read returned siblings.
@@ -63,20 +59,12 @@ pub(crate) struct Figures {
     pub level: String,
     /// Whether the reads and writes were linearizable, which is what CAP means by consistent.
     pub linearizable: Validity,
-    /// Whether the scheme met its guarantees.
-    pub valid: Validity,
-    /// Why the run is inconclusive.
-    pub reason: Option<String>,
     pub changed_timers: ChangedTimers,
 }
 
 /// The key-value detail of a verdict, as far as `cap` needs it.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct StoreFigures {
-    pub result: Outcome,
-    /// The system's name and version. The verdict does not have them.
-    #[serde(skip)]
-    pub system: String,
     pub windows: Vec<StoreWindow>,
     staleness: BTreeMap<ReadLevel, Staleness>,
     siblings: Siblings,
@@ -93,13 +81,18 @@ struct ReadOrder {
     linearizable: Validity,
 }
 
-pub(crate) type RowVerdict = StoredVerdict<StoreFigures>;
+/// The run of one row.
+pub(crate) struct RowRun {
+    pub summary: RunSummary,
+    /// The system's name and version.
+    pub system: String,
+    pub verdict: StoredVerdict<StoreFigures>,
+}
 
-impl Figures {
+impl Behavior {
     /// Extracts the figures from a run of `cuts.toml`.
-    pub(crate) fn from_verdict(verdict: &RowVerdict) -> anyhow::Result<Figures> {
-        let totals = &verdict.totals;
-        let store = &verdict.detail;
+    pub(crate) fn new(run: &RowRun) -> Behavior {
+        let store = &run.verdict.detail;
         let windows = &store.windows;
         // By position in cuts.toml, because either partition may have been skipped.
         let partition = |id| {
@@ -120,7 +113,8 @@ impl Figures {
             sides.filter_map(p50).reduce(f64::max)
         };
         let strongest_reads = store.levels.values().next();
-        Ok(Figures {
+        Behavior {
+            run: run.summary.clone(),
             leader_alone: partition(1),
             follower_alone: partition(2),
             reads: staleness().map(|level| level.reads).sum(),
@@ -128,9 +122,6 @@ impl Figures {
             stale_ms_max: staleness()
                 .filter_map(|level| Some(level.age_ms?.max))
                 .max(),
-            acknowledged: totals.acked.context("the verdict has no `acked` count")?,
-            lost: totals.lost_acked,
-            loss_permitted: totals.loss_permitted,
             sibling_keys: store.siblings.keys,
             agreed: store.convergence.agreed,
             agreed_after_ms: store.convergence.took_ms,
@@ -138,17 +129,21 @@ impl Figures {
             write_ms: median(|side| side.writes.p50_ms),
             level: store.level.clone(),
             linearizable: strongest_reads.map_or(Validity::Unknown, |reads| reads.linearizable),
-            valid: verdict.valid(),
-            reason: verdict.reason().map(str::to_owned),
             changed_timers: store.changed_timers.clone(),
-        })
+        }
+    }
+
+    /// Returns the number of acknowledged writes, which every run on a key-value store counts.
+    pub(crate) fn acked(&self) -> u64 {
+        self.run.totals.acked.unwrap_or_default()
     }
 
     /// Describes the consistency that held. The checker's levels do not say whether reads were stale,
     /// which is what separates overlapping quorums from smaller ones.
     pub(crate) fn consistency(&self) -> String {
         let level = self.level.replace('+', ", ");
-        let has_fresh_reads = self.reads > 0 && self.stale_reads == 0 && self.lost == Some(0);
+        let has_fresh_reads =
+            self.reads > 0 && self.stale_reads == 0 && self.run.totals.lost_acked == Some(0);
         if has_fresh_reads && self.linearizable == Validity::Invalid {
             format!("no stale reads, {level}")
         } else {

@@ -5,13 +5,12 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
 use anyhow::Context;
-use plimsoll_checkers::Validity;
 use plimsoll_engine::run_dir::replace;
 use plimsoll_report::text::{join, sentence};
 use serde::Serialize;
 
-use super::conclusion::RunSummary;
-use super::figures::RowVerdict;
+use super::conclusion::NamedRun;
+use super::figures::RowRun;
 use super::options::CapOptions;
 use super::rows::{Row, wrappable};
 use super::run::run_row;
@@ -59,7 +58,7 @@ pub(crate) fn measure(
     rows: &[Row],
     dir: &Path,
     interrupted: &AtomicBool,
-) -> anyhow::Result<(Vec<Curve>, Vec<RunSummary>)> {
+) -> anyhow::Result<(Vec<Curve>, Vec<NamedRun>)> {
     let jobs = Vec::from_iter(
         rows.iter()
             .flat_map(|row| std::iter::repeat(row).zip(&options.rtt_ms)),
@@ -68,17 +67,22 @@ pub(crate) fn measure(
     let results = Pool::new(1, interrupted).map(&jobs, &|&(row, &rtt_ms)| {
         let scenario = dir.join(format!("rtt-{rtt_ms}ms.toml"));
         replace(&scenario, delay_scenario(rtt_ms).as_bytes())?;
-        let verdict = progress
+        let measured = progress
             .track(&row.label, || run_row(options, row, &scenario, interrupted))
             .with_context(|| format!("{} at {rtt_ms} ms", row.label))?;
-        let run = summary(
+        let run = named(
             format!("{} at {rtt_ms} ms", wrappable(&row.label)),
-            &verdict,
+            &measured,
         );
-        if verdict.valid() != Validity::Valid {
-            say!("cap: {}: {}. {}", run.name, run.result, run.description);
+        if !run.summary.is_valid() {
+            say!(
+                "cap: {}: {}. {}",
+                run.name,
+                run.summary.result,
+                run.description
+            );
         }
-        Ok((point(rtt_ms, &verdict), run))
+        Ok((point(rtt_ms, &measured), run))
     })?;
     let (points, runs): (Vec<_>, Vec<_>) = results.into_iter().unzip();
     let curves = points
@@ -91,7 +95,8 @@ pub(crate) fn measure(
     Ok((curves.collect(), runs))
 }
 
-fn summary(name: String, verdict: &RowVerdict) -> RunSummary {
+fn named(name: String, run: &RowRun) -> NamedRun {
+    let verdict = &run.verdict;
     let anomalies = if verdict.violations.is_empty() {
         &verdict.permitted
     } else {
@@ -102,18 +107,17 @@ fn summary(name: String, verdict: &RowVerdict) -> RunSummary {
         None if anomalies.is_empty() => String::new(),
         None => format!("It had these anomalies: {}.", join(anomalies, ", ")),
     };
-    RunSummary {
+    NamedRun {
         name,
-        result: verdict.detail.result,
-        valid: Some(verdict.valid()),
+        summary: run.summary.clone(),
         description,
-        system: verdict.detail.system.clone(),
+        system: run.system.clone(),
     }
 }
 
 /// Returns the latencies in the run's longest window.
-fn point(rtt_ms: u64, verdict: &RowVerdict) -> Latency {
-    let windows = verdict.detail.windows.iter();
+fn point(rtt_ms: u64, run: &RowRun) -> Latency {
+    let windows = run.verdict.detail.windows.iter();
     let longest = windows.max_by_key(|window| window.to_ns.saturating_sub(window.from_ns));
     let side = longest.and_then(|window| window.sides.first());
     Latency {

@@ -41,7 +41,7 @@ pub fn run(options: &CapOptions) -> anyhow::Result<Exit> {
     let (headline, conclusion) = if options.rtt_ms.is_empty() {
         let results = run::run_partitions(options, &rows, dir.path(), &interrupted)?;
         let conclusion = conclude(
-            Vec::from_iter(results.iter().map(RowResult::summary)),
+            Vec::from_iter(results.iter().map(RowResult::named)),
             "scheme",
         );
         let headline = output::publish_partitions(options, dir.path(), &results, &conclusion)?;

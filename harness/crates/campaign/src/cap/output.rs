@@ -90,14 +90,14 @@ fn row_json(result: &RowResult) -> Value {
     match &result.figures {
         Ok(figures) => json!({
             "scheme": result.row.label,
-            "result": result.result,
+            "result": result.summary().result,
             "choice": CapClass::classify(figures).name(),
             "description": describe(figures),
             "figures": figures,
         }),
         Err(reason) => json!({
             "scheme": result.row.label,
-            "result": result.result,
+            "result": result.summary().result,
             "error": reason,
         }),
     }

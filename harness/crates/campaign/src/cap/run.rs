@@ -7,13 +7,13 @@ use anyhow::Context;
 use plimsoll_clusters::capabilities;
 use plimsoll_engine::run_dir::replace;
 use plimsoll_report::text::sentence;
-use plimsoll_report::{Outcome, RunMeta, RunReport};
+use plimsoll_report::{RunMeta, RunReport, RunSummary};
 use plimsoll_spec::options::{Overrides, PER_RUN_OPTIONS, Setting};
 
 use super::classification::CapClass;
-use super::conclusion::RunSummary;
+use super::conclusion::NamedRun;
 use super::description::describe;
-use super::figures::{Figures, RowVerdict};
+use super::figures::{Behavior, RowRun};
 use super::options::CapOptions;
 use super::rows::{Row, wrappable};
 use crate::driver::progress::ListProgress;
@@ -23,10 +23,9 @@ use crate::driver::{Pool, SimulatedTest, run_child};
 pub(crate) struct RowResult {
     pub row: Row,
     /// The measurements, or the reason that there are none.
-    pub figures: Result<Figures, String>,
+    pub figures: Result<Behavior, String>,
     /// The name of the run's directory in `runs/`. Simulated runs have none.
     pub run: Option<String>,
-    pub result: Outcome,
     /// The system's name and version. Empty if the run has no verdict.
     pub system: String,
 }
@@ -38,7 +37,7 @@ impl RowResult {
             Ok(figures) => figures,
             Err(reason) => return sentence(&format!("the harness failed: {reason}")),
         };
-        match &figures.reason {
+        match &figures.run.reason {
             Some(reason) if CapClass::classify(figures) != CapClass::Unknown => {
                 format!("{} The run is inconclusive: {reason}.", describe(figures))
             }
@@ -47,10 +46,16 @@ impl RowResult {
     }
 
     pub(crate) fn summary(&self) -> RunSummary {
-        RunSummary {
+        match &self.figures {
+            Ok(behavior) => behavior.run.clone(),
+            Err(reason) => RunSummary::harness_failure(reason),
+        }
+    }
+
+    pub(crate) fn named(&self) -> NamedRun {
+        NamedRun {
             name: wrappable(&self.row.label),
-            result: self.result,
-            valid: self.figures.as_ref().ok().map(|figures| figures.valid),
+            summary: self.summary(),
             description: self.describe(),
             system: self.system.clone(),
         }
@@ -68,23 +73,12 @@ pub(crate) fn run_partitions(
     replace(&scenario, include_bytes!("cuts.toml"))?;
     let progress = ListProgress::new("cap", rows.len());
     Pool::new(options.jobs, interrupted).map(rows, &|row| {
-        let verdict = progress.track(&row.label, || run_row(options, row, &scenario, interrupted));
-        let run = verdict.as_ref().ok().and_then(run_dir_name);
-        let measured = verdict.and_then(|verdict| Ok((Figures::from_verdict(&verdict)?, verdict)));
-        let (figures, result, system) = match measured {
-            Ok((figures, verdict)) => (Ok(figures), verdict.detail.result, verdict.detail.system),
-            Err(error) => (
-                Err(first_line(&error)),
-                Outcome::HarnessFailed,
-                String::new(),
-            ),
-        };
+        let run = progress.track(&row.label, || run_row(options, row, &scenario, interrupted));
         Ok(RowResult {
             row: row.clone(),
-            figures,
-            run,
-            result,
-            system,
+            figures: run.as_ref().map(Behavior::new).map_err(first_line),
+            run: run.as_ref().ok().and_then(run_dir_name),
+            system: run.map(|run| run.system).unwrap_or_default(),
         })
     })
 }
@@ -95,27 +89,30 @@ pub(crate) fn run_row(
     row: &Row,
     scenario: &Path,
     interrupted: &AtomicBool,
-) -> anyhow::Result<RowVerdict> {
+) -> anyhow::Result<RowRun> {
     let overrides = overrides(options, row, &std::path::absolute(scenario)?);
     if !capabilities(&options.test).has_virtual_time {
         let child = run_child(&overrides, &scenario.with_file_name("runs"), interrupted);
-        let mut verdict: RowVerdict = child.verdict?;
-        verdict.detail.system = child
-            .finished
-            .map(|run| run.tested_system.name())
-            .unwrap_or_default();
-        return Ok(verdict);
+        let verdict = child.verdict?;
+        let run = child.finished.context("the run has no summary")?;
+        return Ok(RowRun {
+            system: run.tested_system.name(),
+            summary: run.summary,
+            verdict,
+        });
     }
     let test = SimulatedTest::new(&overrides)?;
     let simulation = test.simulation(options.seed())?;
     let (history, verdict) = simulation.run_key_value(interrupted)?;
     let meta = RunMeta::from_history(&history, "");
     let system = meta.header.system.clone();
-    let json = RunReport::new(&history, verdict.into(), meta).json();
-    // Read it back exactly like the verdict of a child process.
-    let mut verdict: RowVerdict = serde_json::from_str(&json).context("reading the verdict")?;
-    verdict.detail.system = system;
-    Ok(verdict)
+    let report = RunReport::new(&history, verdict.into(), meta);
+    Ok(RowRun {
+        summary: report.summary().clone(),
+        system,
+        // Read it back exactly like the verdict of a child process.
+        verdict: serde_json::from_str(&report.json()).context("reading the verdict")?,
+    })
 }
 
 /// Returns the command that repeats a row from within the output directory.
@@ -132,8 +129,8 @@ fn overrides(options: &CapOptions, row: &Row, scenario: &Path) -> Overrides {
     .with_all(&options.shared.clone().without(&PER_RUN_OPTIONS))
 }
 
-fn run_dir_name(verdict: &RowVerdict) -> Option<String> {
-    let name = Path::new(verdict.run.as_ref()?).file_name()?;
+fn run_dir_name(run: &RowRun) -> Option<String> {
+    let name = Path::new(run.verdict.run.as_ref()?).file_name()?;
     Some(name.to_str()?.to_owned())
 }
 

@@ -23,7 +23,10 @@ impl ComparisonResult<'_> {
         let has_loss_after_power_loss = self.results().any(|result| {
             result.incident.as_deref() == Some(LAGGING_FOLLOWERS) && result.runs_with_loss > 0
         });
-        let duplicated = self.results().map(|result| result.summary.duplicated).max();
+        let duplicated = self
+            .results()
+            .map(|result| result.summary.totals.duplicates)
+            .max();
         let lacks_duplicates = duplicated.flatten() == Some(0);
         let sentences = [
             lucky_mirrors(all),

@@ -162,7 +162,7 @@ impl ComparisonResult<'_> {
     fn effects_sentence(&self, all: &[Tradeoff<'_>]) -> String {
         let number =
             |holds: fn(Tradeoff<'_>) -> bool| all.iter().filter(|row| holds(**row)).count();
-        let lossy = number(|row| row.lost() > Some(0));
+        let lossy = number(|row| row.has_loss());
         let loss = if lossy > 0 {
             format!("{} lost records", self.some(lossy))
         } else if number(|row| row.lost().is_some()) > 0
@@ -173,7 +173,6 @@ impl ComparisonResult<'_> {
             format!("No {} was seen to lose records", self.comparison.row_noun())
         };
         let others = [
-            (number(|row| row.missing() > Some(0)), "had missing records"),
             // No layout takes writes on both sides of a cut, so one side's outage does not count.
             (
                 number(|row| row.has_stopped()),
@@ -226,17 +225,28 @@ fn fix_untested(result: &ConfigurationResult) -> String {
 /// Returns the report of the first run of `result` that violated a guarantee.
 fn violation_report(result: &ConfigurationResult) -> Option<String> {
     let mut records = result.records.iter();
-    let first = records.find(|record| matches!(record.result(), Some(Outcome::Forbidden(_))));
+    let first = records.find(|record| matches!(record.result(), Outcome::Forbidden(_)));
     first?.report()
+}
+
+fn fix_without_best(all: &[Tradeoff<'_>]) -> String {
+    let limiting = all.iter().filter(|row| row.limits_loss_of(all));
+    let limiting = Vec::from_iter(limiting.map(|row| row.label()));
+    if !limiting.is_empty() {
+        return format!(
+            "{}, the loss ends by itself, but it still occurs. `plimsoll audit` looks for a setting that prevents it.",
+            labels::with_any(&limiting)
+        );
+    }
+    text_if(
+        all.iter().any(|row| row.effect().is_some()),
+        "These runs show no safer choice. `plimsoll audit` looks for a setting that helps.",
+    )
 }
 
 fn fix(best: &[Tradeoff<'_>], all: &[Tradeoff<'_>]) -> String {
     let Some((first, others)) = best.split_first() else {
-        let has_finding = all.iter().any(|row| row.effect().is_some());
-        return text_if(
-            has_finding,
-            "These runs show no safer choice. `plimsoll audit` looks for a setting that helps.",
-        );
+        return fix_without_best(all);
     };
     let has_stopped = first.has_stopped();
     let have_passed = best.iter().all(|row| row.outcome() == Outcome::Passed);

@@ -2,7 +2,7 @@
 
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, join};
-use plimsoll_spec::options::{Matrix, Overrides, Setting};
+use plimsoll_spec::options::{Key, Matrix, Overrides, Setting};
 
 /// The number of configurations that a sentence names.
 const LISTED_MAX: usize = 3;
@@ -27,9 +27,24 @@ fn shortened(labels: &[&str]) -> Vec<String> {
     names
 }
 
-/// Returns a label such as `acks=all min-insync=2`.
+/// Returns a label such as `acks=all min-insync=2` or `linger.ms=20`.
 pub(crate) fn full(varied: &Overrides) -> String {
-    join(varied.iter().map(Setting::to_string), " ")
+    // A producer and a topic can have a setting of the same name, so two such options keep their own names.
+    let has_one_owner = varied.iter().filter_map(kafka_settings).count() == 1;
+    let name = |setting: &Setting| {
+        let settings = kafka_settings(setting).filter(|_| has_one_owner);
+        settings.unwrap_or_else(|| setting.to_string())
+    };
+    join(varied.iter().map(name), " ")
+}
+
+/// Returns the value of an option such as `client-config=linger.ms=20`, if it consists of Kafka's settings.
+fn kafka_settings(setting: &Setting) -> Option<String> {
+    let has_pairs = matches!(
+        setting.key(),
+        Key::ClientConfig | Key::TopicConfig | Key::BrokerConfig
+    );
+    Some(setting.text()).filter(|text| has_pairs && text.contains('='))
 }
 
 /// Returns a label such as `east + west, min-insync=2`. A layout keeps its full text if another one in

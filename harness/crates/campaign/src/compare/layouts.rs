@@ -3,13 +3,12 @@
 use plimsoll_report::document::{Block, Fact, Item, Section};
 use plimsoll_report::sites::SiteMap;
 use plimsoll_report::text::{join, text_if};
-use plimsoll_run::setting_label;
+use plimsoll_run::{FinishedRun, setting_label};
 use plimsoll_spec::options::Key;
 
 use super::result::ComparisonResult;
 use crate::audit::catalog::{LINK_CUT, RACK_OUTAGE, SITE_DESTROYED};
 use crate::driver::Medium;
-use crate::driver::record::Measurements;
 
 /// What each incident does, for a reader who has not seen an audit.
 const MEANINGS: [(&str, &str); 3] = [
@@ -81,7 +80,7 @@ impl ComparisonResult<'_> {
 }
 
 /// Returns a line for each setting of the replication in `run`, which may depend on its layout.
-pub(super) fn replication(run: &Measurements) -> Vec<String> {
+pub(super) fn replication(run: &FinishedRun) -> Vec<String> {
     let names = REPLICATION.into_iter().map(setting_label);
     let lines = names.filter_map(|name| Some(format!("{name} {}", run.settings.get(name)?)));
     lines.collect()

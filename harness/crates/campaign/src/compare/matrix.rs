@@ -1,7 +1,6 @@
 //! The table of what each incident did to each configuration.
 
 use plimsoll_checkers::mirror::FAILOVER_NOTE;
-use plimsoll_report::Outcome;
 use plimsoll_report::document::{Block, Cell, Fact, Item, Section, Status, Table};
 use plimsoll_report::numbers::after_ms;
 use plimsoll_report::sites::SiteRecovery;
@@ -67,7 +66,7 @@ impl ComparisonResult<'_> {
     }
 
     fn cell(&self, result: &ConfigurationResult, medium: Medium) -> Cell {
-        let mut lines = vec![result.summary.result_words()];
+        let mut lines = vec![result.summary.result.to_string()];
         // A layout's run that ended before its fault has lost nothing, but that is not its result.
         let is_empty = result.is_inconclusive() && result.runs_with_loss == 0;
         if !(is_empty && self.comparison.compares_layouts()) {
@@ -79,7 +78,7 @@ impl ComparisonResult<'_> {
             lines.extend(recoveries);
             lines.extend(result.remarks());
         }
-        let has_finding = result.summary.result.and_then(Outcome::effect).is_some();
+        let has_finding = result.summary.result.effect().is_some();
         result
             .linked(medium.cell_lines(lines))
             .alert_if(has_finding)
@@ -137,7 +136,7 @@ fn lost_time(result: &ConfigurationResult) -> String {
     if summary.loss_figure().is_some() {
         return String::new();
     }
-    match (summary.lost, summary.lost_ms) {
+    match (summary.totals.lost_acked, summary.totals.lost_ms) {
         (Some(1..), Some(ms)) if summary.runs == 1 => format!(": {} of writes", after_ms(ms)),
         (Some(1..), Some(ms)) => format!(": up to {} of writes per run", after_ms(ms)),
         _ => String::new(),

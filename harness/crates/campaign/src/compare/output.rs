@@ -1,12 +1,13 @@
 //! Writes and prints the reports of a comparison. docs/reference/compare.md describes the files.
 
 use plimsoll_report::document::{Cell, Table};
+use plimsoll_report::figures::DowntimeFigure;
 use plimsoll_report::render;
 use plimsoll_spec::options::Format;
 use serde_json::{Value, json};
 
 use super::manifest::CompareDir;
-use super::result::ComparisonResult;
+use super::result::{ComparisonResult, ConfigurationResult};
 use super::speed::Measure;
 use super::tradeoff::Tradeoff;
 use crate::driver;
@@ -14,8 +15,8 @@ use crate::driver;
 /// The keys of a result that are the first columns of `compare.csv`.
 #[rustfmt::skip]
 const CSV_COLUMNS: [&str; 12] = [
-    "label", "incident", "result", "runs", "runs_with_loss", "acked", "lost", "missing", "checked",
-    "unverified", "duplicated", "reordered",
+    "label", "incident", "result", "runs", "runs_with_loss", "acked", "lost_acked",
+    "missing_unacknowledged", "checked", "unverified", "duplicates", "reordered",
 ];
 /// The next columns, each with the JSON pointer to its value in a result.
 const FIGURE_COLUMNS: [(&str, &str); 5] = [
@@ -77,7 +78,7 @@ fn configuration_json(tradeoff: Tradeoff<'_>) -> Value {
         "result": tradeoff.outcome(),
         "has_loss": tradeoff.lost().or(tradeoff.missing()).map(|_| tradeoff.has_loss()),
         "incidents_with_loss": Vec::from_iter(lossy.flat_map(|result| &result.incident)),
-        "writes_stopped": tradeoff.has_stopped(),
+        "writes_stopped": tradeoff.has_stopped() || tradeoff.results.iter().any(has_open_downtime),
         "speed_not_measured": tradeoff.speed.not_measured,
         "load_run_dirs": tradeoff.speed.run_dirs,
     });
@@ -85,6 +86,10 @@ fn configuration_json(tradeoff: Tradeoff<'_>) -> Value {
         json[measure.key()] = json!(tradeoff.speed.get(measure));
     }
     json
+}
+
+fn has_open_downtime(result: &ConfigurationResult) -> bool {
+    (result.summary.figures.write_downtime).is_some_and(DowntimeFigure::is_open)
 }
 
 /// Returns a row for each configuration and incident. The speed of a configuration is in all its rows.

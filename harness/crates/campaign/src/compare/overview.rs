@@ -12,7 +12,7 @@ use super::labels;
 use super::result::{ComparisonResult, ConfigurationResult};
 use super::speed::{Figure, Measure};
 use super::tradeoff::Tradeoff;
-use crate::audit::summary::Summary;
+use crate::audit::summary::IncidentSummary;
 use crate::audit::thresholds::FailureKind;
 use crate::driver::Medium;
 
@@ -231,12 +231,11 @@ fn loss_text(tradeoff: Tradeoff<'_>) -> String {
     }
 }
 
-fn single_loss(summary: &Summary) -> String {
-    match summary.missing {
-        Some(missing @ 1..) => format!("{} missing", count(missing)),
-        _ => summary
-            .loss_figure()
-            .unwrap_or_else(|| format!("{} lost", measured(summary.lost))),
+fn single_loss(summary: &IncidentSummary) -> String {
+    match (summary.loss_figure(), summary.missing_unacknowledged) {
+        (Some(figure), _) => figure,
+        (None, Some(missing @ 1..)) => format!("{} missing", count(missing)),
+        (None, _) => format!("{} lost", measured(summary.totals.lost_acked)),
     }
 }
 

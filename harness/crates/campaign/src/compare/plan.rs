@@ -105,9 +105,8 @@ impl PlanProgress<RunKey> for Comparison {
         let time = duration_ms(record.wall_ms as f64);
         let name = self.name(key);
         let result = if key.is_load() {
-            let outcome = record.result().map(|outcome| outcome.to_string());
             let speed = Speed::new(&[record], 1).to_string();
-            join(outcome.into_iter().chain([speed]), "; ")
+            join([record.result().to_string(), speed], "; ")
         } else {
             ConfigurationResult::new("", None, &[record]).to_string()
         };

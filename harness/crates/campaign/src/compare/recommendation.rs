@@ -7,14 +7,13 @@ use plimsoll_report::figures::{DowntimeFigure, LossFigure};
 use plimsoll_report::numbers::outage_ms;
 use plimsoll_report::text::{and_list, group, join, text_if};
 use plimsoll_report::{Effect, Outcome};
-use plimsoll_run::Situation;
+use plimsoll_run::{FinishedRun, Situation};
 
 use super::labels;
 use super::result::{ComparisonResult, ConfigurationResult};
 use super::speed::{Figure, Measure, ranges_differ};
 use super::tradeoff::Tradeoff;
 use crate::audit::cost::{WAITS_FOR_LAG, range};
-use crate::driver::record::Measurements;
 
 const MAY_BE_NOISE: &str = " (may be noise)";
 
@@ -61,7 +60,7 @@ pub(crate) fn causes(all: &[Tradeoff<'_>]) -> String {
 
 /// Returns the cause as a clause.
 fn cause(tradeoff: Tradeoff<'_>) -> Option<&'static str> {
-    let any = |holds: fn(&Measurements) -> bool| tradeoff.runs().any(holds);
+    let any = |holds: fn(&FinishedRun) -> bool| tradeoff.runs().any(holds);
     let has_stopped = tradeoff.has_stopped();
     match tradeoff.effect()? {
         Effect::Loss if tradeoff.missing() > Some(0) => {
@@ -81,10 +80,10 @@ fn cause(tradeoff: Tradeoff<'_>) -> Option<&'static str> {
     }
 }
 
-fn loss_cause(run: &Measurements) -> Option<&'static str> {
+fn loss_cause(run: &FinishedRun) -> Option<&'static str> {
     let was_forced =
         run.situations.contains(&Situation::ForcedElection) && !run.facts.unclean_elections;
-    match run.loss_cause_kind? {
+    match run.loss_cause? {
         CauseKind::LeaderChange => Some("a replica that lacked the latest records became leader"),
         CauseKind::UncleanElection if was_forced => Some(
             "the records were only on replicas that failed, and an operator forced another to lead",
@@ -98,13 +97,13 @@ fn loss_cause(run: &Measurements) -> Option<&'static str> {
     }
 }
 
-fn has_lost_tail(run: &Measurements) -> bool {
-    let mirror = run.detail.mirror.as_ref();
+fn has_lost_tail(run: &FinishedRun) -> bool {
+    let mirror = run.mirror.as_ref();
     mirror.is_some_and(|mirror| mirror.tail > 0)
 }
 
 /// Returns whether the run's writes stop if any one replica is down.
-pub(crate) fn needs_every_replica(run: &Measurements) -> bool {
+pub(crate) fn needs_every_replica(run: &FinishedRun) -> bool {
     run.facts.acks_all && run.facts.min_insync >= run.facts.replication_factor
 }
 

@@ -12,7 +12,7 @@ use plimsoll_report::figures::{DowntimeFigure, Until};
 use plimsoll_report::numbers::{count, counted, sum_measured};
 use plimsoll_report::text::{join, text_if};
 use plimsoll_report::{ChangedTimers, Outcome, document};
-use plimsoll_run::{Situation, setting_label};
+use plimsoll_run::{FinishedRun, Metric, Situation, setting_label};
 use plimsoll_spec::options::Key;
 use serde::{Deserialize, Serialize};
 
@@ -20,10 +20,10 @@ use super::comparison::{Comparison, Configuration};
 use super::intervals::{Interval, ratio};
 use super::manifest::{CompareManifest, CompareRecord};
 use super::speed::Speed;
-use crate::audit::summary::{Status, Summary};
+use crate::audit::summary::IncidentSummary;
 use crate::audit::thresholds::{FailureKind, Thresholds};
 use crate::driver::exit_code;
-use crate::driver::record::{Measurements, Metric, RunEnd};
+use crate::driver::record::RunEnd;
 
 /// The runs of one configuration under one incident. docs/reference/compare.md describes the fields.
 #[derive(Debug, Serialize)]
@@ -31,7 +31,7 @@ pub(crate) struct ConfigurationResult {
     pub label: String,
     pub incident: Option<String>,
     #[serde(flatten)]
-    pub summary: Summary,
+    pub summary: IncidentSummary,
     pub invalid: usize,
     pub unknown: usize,
     /// The reason of the first inconclusive run.
@@ -39,9 +39,8 @@ pub(crate) struct ConfigurationResult {
     /// Runs that have no verdict because the harness failed.
     pub harness_failures: usize,
     pub runs_with_loss: usize,
-    /// The denominator of `lost` or `missing`: the records of the runs that measured loss.
+    /// The denominator of `lost_acked` or `missing_unacknowledged`: the records of the runs that measured loss.
     pub checked: u64,
-    pub unverified: Option<u64>,
     pub lost_share: Option<Interval>,
     pub mean_downtime_ms: Option<Interval>,
     pub situations: BTreeSet<Situation>,
@@ -61,7 +60,7 @@ pub(crate) struct ComparisonResult<'a> {
     /// One for each configuration.
     pub speeds: Vec<Speed>,
     /// The runs with faults that have a verdict.
-    pub runs: Vec<&'a Measurements>,
+    pub runs: Vec<&'a FinishedRun>,
     /// The number of runs that have ended, including load runs.
     pub done_count: usize,
     /// Why runs have no verdict.
@@ -80,8 +79,8 @@ pub(crate) struct StoredResult {
 
 impl ConfigurationResult {
     pub(crate) fn new(label: &str, incident: Option<&str>, records: &[&CompareRecord]) -> Self {
-        let runs = Vec::from_iter(records.iter().filter_map(|record| record.measurements()));
-        let with = |valid| runs.iter().filter(|run| run.valid == valid).count();
+        let runs = Vec::from_iter(records.iter().filter_map(|record| record.finished()));
+        let with = |valid| runs.iter().filter(|run| run.valid == Some(valid)).count();
         let losses = Vec::from_iter(runs.iter().filter_map(|run| losses(run)));
         let downtimes = runs
             .iter()
@@ -89,7 +88,7 @@ impl ConfigurationResult {
         let errors = records
             .iter()
             .filter(|record| matches!(record.outcome, RunEnd::Error(_)));
-        let summary = Summary::new(records, 1, &Thresholds::default());
+        let summary = IncidentSummary::new(records, 1, &Thresholds::default());
         Self {
             label: label.to_owned(),
             incident: incident.map(str::to_owned),
@@ -99,7 +98,6 @@ impl ConfigurationResult {
             harness_failures: errors.count(),
             runs_with_loss: losses.iter().filter(|(lost, _)| *lost > 0).count(),
             checked: sum_measured(losses.iter().map(|(_, all)| Some(*all))).unwrap_or(0),
-            unverified: sum_measured(runs.iter().map(|run| run.totals.unverified)),
             // The share of a loss that the scenario has sized says only how long the scenario was.
             lost_share: ratio(&losses, 1.0).filter(|_| summary.loss_figure().is_none()),
             mean_downtime_ms: ratio(&Vec::from_iter(downtimes), f64::INFINITY),
@@ -120,13 +118,13 @@ impl ConfigurationResult {
     }
 
     /// Returns the runs that have a verdict.
-    pub(crate) fn runs(&self) -> impl Iterator<Item = &Measurements> {
+    pub(crate) fn runs(&self) -> impl Iterator<Item = &FinishedRun> {
         let records = self.records.iter();
-        records.filter_map(|record| record.measurements())
+        records.filter_map(|record| record.finished())
     }
 
     pub(crate) fn applies(&self) -> bool {
-        self.summary.status != Status::NotApplicable
+        self.summary.is_applicable()
     }
 
     /// Returns whether the result applies, and has no run or one without a definite verdict.
@@ -171,7 +169,7 @@ impl ConfigurationResult {
                 .unwrap_or_default()
         };
         let untested_site = self.summary.untested_site.as_ref();
-        let hides_runs = self.unknown > 0 && self.summary.result != Some(Outcome::Inconclusive);
+        let hides_runs = self.unknown > 0 && self.summary.result != Outcome::Inconclusive;
         [
             untested_site
                 .map(|site| site.remark.clone())
@@ -181,26 +179,26 @@ impl ConfigurationResult {
                 self.summary.has(FailureKind::ConsumersStopped),
                 "reads stopped",
             ),
-            extra(self.summary.duplicated, "duplicated"),
+            extra(self.summary.totals.duplicates, "duplicated"),
             extra(self.summary.reordered, "reordered"),
-            extra(self.unverified, "unverified"),
+            extra(self.summary.totals.unverified, "unverified"),
             text_if(hides_runs, counted(self.unknown as u64, "inconclusive run")),
         ]
     }
 
     /// Returns whether a mirror had copied every record when its primary was destroyed, which is luck.
     pub(crate) fn had_nothing_in_flight(&self) -> bool {
-        self.summary.failover().is_some() && self.summary.lost == Some(0)
+        self.summary.failover().is_some() && self.summary.totals.lost_acked == Some(0)
     }
 
     /// Returns nothing if no run has a verdict.
     pub(crate) fn loss_text(&self) -> String {
         let checked = count(self.checked);
-        if let Some(missing) = self.summary.missing {
-            format!("{} of {checked} missing", count(missing))
-        } else if let Some(figure) = self.summary.loss_figure() {
+        if let Some(figure) = self.summary.loss_figure() {
             format!("lost {figure}")
-        } else if let Some(lost) = self.summary.lost {
+        } else if let Some(missing) = self.summary.missing_unacknowledged {
+            format!("{} of {checked} missing", count(missing))
+        } else if let Some(lost) = self.summary.totals.lost_acked {
             format!("{} of {checked} lost", count(lost))
         } else {
             text_if(self.summary.runs > 0, "loss not measured")
@@ -209,7 +207,11 @@ impl ConfigurationResult {
 
     /// Returns whether records were lost, or with acks=0 missing.
     pub(crate) fn has_loss(&self) -> bool {
-        self.summary.lost.max(self.summary.missing) > Some(0)
+        self.summary
+            .totals
+            .lost_acked
+            .max(self.summary.missing_unacknowledged)
+            > Some(0)
     }
 
     /// Returns for how long writes were down in the worst run, if that was measured.
@@ -258,24 +260,21 @@ impl fmt::Display for ConfigurationResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let main = [self.loss_text(), self.downtime_text()];
         let figures = join(main.into_iter().chain(self.remarks()), ", ");
-        f.write_str(&join([self.summary.result_words(), figures], "; "))
+        f.write_str(&join([self.summary.result.to_string(), figures], "; "))
     }
 }
 
 /// Returns (lost, acknowledged), or (missing, sent) with acks=0. `None` if loss was not measured.
-fn losses(run: &Measurements) -> Option<(u64, u64)> {
-    let missing = run
-        .detail
-        .missing_unacknowledged
-        .zip(run.detail.unacknowledged);
+fn losses(run: &FinishedRun) -> Option<(u64, u64)> {
+    let missing = run.missing_unacknowledged.zip(run.unacknowledged);
     missing
         .or(run.totals.lost_acked.zip(run.totals.acked))
         .filter(|(_, all)| *all > 0)
 }
 
 /// Returns each metric's mean over the runs that measured it, in order of first occurrence.
-fn mean_metrics(runs: &[&Measurements]) -> Vec<Metric> {
-    let all = || runs.iter().flat_map(|run| &run.detail.metrics);
+fn mean_metrics(runs: &[&FinishedRun]) -> Vec<Metric> {
+    let all = || runs.iter().flat_map(|run| &run.pipeline.metrics);
     let mean = |metric: &Metric| {
         let same = all().filter(|other| other.label == metric.label);
         let values = Vec::from_iter(same.filter_map(|other| other.value));
@@ -322,8 +321,8 @@ impl<'a> ComparisonResult<'a> {
         let mut incomplete = manifest.header.incomplete_shards.clone();
         incomplete.extend(interrupted.then(|| "The comparison was interrupted".to_owned()));
 
-        let runs = records.iter().filter_map(|record| record.measurements());
-        let has_violation = runs.clone().any(|run| run.valid == Validity::Invalid);
+        let runs = records.iter().filter_map(|record| record.finished());
+        let has_violation = runs.clone().any(|run| run.is_invalid());
         let valid = conclude(has_violation, &rows, &incomplete, manifest).valid;
         let exit = exit_code(valid, !failures.is_empty());
         let failed = failures.iter().map(|_| Outcome::HarnessFailed);
@@ -335,7 +334,7 @@ impl<'a> ComparisonResult<'a> {
             speeds: speeds(comparison, &loads),
             runs: with_faults
                 .into_iter()
-                .filter_map(|record| record.measurements())
+                .filter_map(|record| record.finished())
                 .collect(),
             done_count: records.len(),
             rows,

@@ -221,20 +221,20 @@ impl Speed {
             // A resumed comparison may have repeated the first pass after the second.
             let mut by_pass = records.to_vec();
             by_pass.sort_by_key(|record| record.key.load_pass);
-            let runs = by_pass.iter().filter_map(|record| record.measurements());
-            let samples = Vec::from_iter(runs.map(|run| run.speed.as_slice()));
+            let runs = by_pass.iter().filter_map(|record| record.finished());
+            let samples = Vec::from_iter(runs.map(|run| run.scenario.speed.as_slice()));
             let measures = Measure::ALL.into_iter();
             figures.extend(measures.filter_map(|measure| Figure::new(measure, &samples)));
         }
         let violating = records
             .iter()
-            .find(|record| matches!(record.result(), Some(Outcome::Forbidden(_))));
+            .find(|record| matches!(record.result(), Outcome::Forbidden(_)));
         let decisive = violating.or(records.first());
         let run_dirs = records.iter().filter_map(|record| record.run_dir.clone());
         Self {
             figures,
             not_measured,
-            violation: violating.and_then(|record| record.result()),
+            violation: violating.map(|record| record.result()),
             report: decisive.and_then(|record| record.report()),
             run_dirs: run_dirs.collect(),
         }
@@ -279,6 +279,6 @@ fn obstacle(record: &CompareRecord) -> Option<String> {
         let reason = run.reason.clone().unwrap_or_else(|| run.result.to_string());
         return Some(format!("the load run did not pass ({reason})"));
     }
-    let is_empty = run.speed.is_empty();
+    let is_empty = run.scenario.speed.is_empty();
     is_empty.then(|| "the load run acknowledged too few records".to_owned())
 }

@@ -5,7 +5,7 @@ use plimsoll_checkers::{CauseKind, LostSite, SideAvailability, SiteWrites, Valid
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::document::Document;
 use plimsoll_report::{Effect, Outcome, Screen, render};
-use plimsoll_run::{Situation, SpeedSample, can_share_cluster};
+use plimsoll_run::{FinishedRun, Situation, SpeedSample, can_share_cluster};
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::Acks;
 
@@ -17,7 +17,7 @@ use super::plan::ComparePlan;
 use super::result::{ComparisonResult, ConfigurationResult};
 use super::speed::{Measure, Speed};
 use crate::audit::tests::run;
-use crate::driver::record::{Measurements, RunEnd};
+use crate::driver::record::RunEnd;
 use crate::driver::{Header, Medium, RunPlan};
 
 const STRETCH: &str = "sites=east=n1+n2+c1+c2,west=n3+n4+c3";
@@ -71,28 +71,28 @@ fn record(key: RunKey, outcome: RunEnd) -> CompareRecord {
     }
 }
 
-fn lose(run: &mut Measurements, records: u64) {
+fn lose(run: &mut FinishedRun, records: u64) {
     run.totals.lost_acked = Some(records);
     if records > 0 {
         run.result = Outcome::Permitted(Effect::Loss);
     }
 }
 
-fn stall(run: &mut Measurements) {
-    run.writes_stalled_ms = Some(1);
+fn stall(run: &mut FinishedRun) {
+    run.scenario.writes_stalled_ms = Some(1);
     run.result = Outcome::Permitted(Effect::Outage);
 }
 
 fn violation() -> RunEnd {
     run(|run| {
-        (run.valid, run.totals.lost_acked) = (Validity::Invalid, Some(7));
+        (run.valid, run.totals.lost_acked) = (Some(Validity::Invalid), Some(7));
         run.result = Outcome::Forbidden(Effect::Loss);
     })
 }
 
 fn unread() -> RunEnd {
     run(|run| {
-        (run.valid, run.totals.lost_acked) = (Validity::Unknown, None);
+        (run.valid, run.totals.lost_acked) = (Some(Validity::Unknown), None);
         run.result = Outcome::Inconclusive;
     })
 }
@@ -104,7 +104,7 @@ fn load_run(medians_ms: &[f64]) -> RunEnd {
         p99_ms: None,
         records_per_s: 12_000.0 / median_ms,
     };
-    run(|run| run.speed = medians_ms.iter().map(sample).collect())
+    run(|run| run.scenario.speed = medians_ms.iter().map(sample).collect())
 }
 
 /// Returns the exit code and the Markdown report of a comparison whose runs with faults have these
@@ -167,6 +167,10 @@ fn without_a_repeated_option_it_compares_the_durability_settings_that_are_free()
             "min-insync=1, min-insync=2",
         ),
         ("workload=register", "workload=register"),
+        (
+            "topic-config=segment.ms=1000 topic-config=segment.ms=5000",
+            "segment.ms=1000, segment.ms=5000",
+        ),
         (
             "acks=1 acks=all rate=5 rate=6",
             "acks=1 rate=5, acks=1 rate=6, acks=all rate=5, acks=all rate=6",
@@ -339,15 +343,15 @@ fn plain_outcome(key: &RunKey) -> RunEnd {
             0 => {
                 run.result = Outcome::Permitted(Effect::Loss);
                 (run.totals.lost_acked, run.totals.unavailable_ms) = (None, None);
-                run.detail.unacknowledged = Some(100);
-                run.detail.missing_unacknowledged = Some(9);
+                run.unacknowledged = Some(100);
+                run.missing_unacknowledged = Some(9);
             }
             1 | 2 => {
                 lose(run, 7);
                 run.totals.unavailable_ms = Some(2400);
-                run.loss_cause_kind = Some(CauseKind::LeaderChange);
+                run.loss_cause = Some(CauseKind::LeaderChange);
             }
-            3 => {}
+            3 => run.facts.min_insync = 2,
             _ => {
                 stall(run);
                 run.facts.min_insync = 3;
@@ -361,7 +365,7 @@ fn the_headline_names_the_best_configuration_its_cost_and_the_system() {
     let headline = inspect("", plain_outcome, |result| result.headline());
     assert_eq!(
         headline.title(),
-        "Loss, permitted: 2 of 5 configurations lost records, 1 had missing records, and 1 stopped \
+        "Loss, permitted: 3 of 5 configurations lost records, and 1 stopped \
          taking writes until a fault ended. acks=all min-insync=2 did best."
     );
     assert_contains(
@@ -630,7 +634,7 @@ fn a_loss_with_clean_elections_names_the_operator_and_a_better_scenario() {
     let (_, text) = compare(line, |key| {
         run(|run| {
             lose(run, 7);
-            run.loss_cause_kind = Some(CauseKind::UncleanElection);
+            run.loss_cause = Some(CauseKind::UncleanElection);
             run.situations = [Situation::NoInSyncReplica, Situation::ForcedElection].into();
             run.facts.unclean_elections = key.configuration == 1;
         })
@@ -677,7 +681,7 @@ fn a_choice_that_needs_every_replica_comes_with_the_recommendation_to_add_one() 
         let (_, text) = compare("retries=0 retries=1", |key| match key.configuration {
             0 => run(|run| {
                 lose(run, 7);
-                run.consumers_stalled_ms = Some(1);
+                run.scenario.consumers_stalled_ms = Some(1);
             }),
             _ => run(|run| {
                 stall(run);
@@ -925,7 +929,7 @@ fn site_outcome(key: &RunKey) -> RunEnd {
     run(|run| {
         run.settings = [("min.insync.replicas".to_owned(), "2".to_owned())].into();
         let (site, writes) = ("west".to_owned(), Some(writes(true)));
-        let sites = &mut run.detail.sites;
+        let sites = &mut run.sites;
         match incident {
             "rack-outage" => sites.down_sites = vec![LostSite { site, writes }],
             "link-cut" => sites.sides = vec![side("west", !is_first), side("east", true)],
@@ -977,7 +981,7 @@ fn destruction(lost: u64, downtime_ms: u64, resumed_ms: u64) -> RunEnd {
             resumed_ms: Some(resumed_ms),
         });
         let site = "west".to_owned();
-        run.detail.sites.destroyed_sites = vec![LostSite { site, writes }];
+        run.sites.destroyed_sites = vec![LostSite { site, writes }];
     })
 }
 
@@ -986,7 +990,7 @@ fn failover(lost: u64) -> RunEnd {
     run(|run| {
         lose(run, lost);
         run.totals.unavailable_ms = Some(7);
-        run.detail.mirror = Some(MirrorFigures {
+        run.mirror = Some(MirrorFigures {
             tail: lost,
             writes_resumed_ms: Some(7),
             ..MirrorFigures::default()

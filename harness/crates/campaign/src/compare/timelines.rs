@@ -42,7 +42,7 @@ fn rows(result: &ConfigurationResult, runs_max: usize) -> Vec<TimelineRow<'_>> {
     let mut rows = Vec::from_iter(records.filter_map(|record| {
         let alone = ConfigurationResult::new(&result.label, result.incident.as_deref(), &[record]);
         Some((
-            alone.summary.result?,
+            alone.summary.result,
             row(record, &alone, result.records.len() > 1)?,
         ))
     }));
@@ -60,7 +60,7 @@ fn row<'a>(
     let seed = text_if(names_seed, format!(", seed {}", record.key.seed));
     Some(TimelineRow {
         name: alone.linked(format!("{}{seed}", alone.label)),
-        caption: Item::new(alone.summary.result?.status(), alone.to_string()),
-        timeline: &record.measurements()?.timeline,
+        caption: Item::new(alone.summary.result.status(), alone.to_string()),
+        timeline: &record.finished()?.timeline,
     })
 }

@@ -1,12 +1,13 @@
 //! Both sides of the trade for one configuration: what it lost in all incidents, and how fast it writes.
 
+use plimsoll_report::figures::LossFigure;
 use plimsoll_report::numbers::sum_measured;
 use plimsoll_report::{Effect, Outcome};
+use plimsoll_run::FinishedRun;
 
 use super::comparison::Configuration;
 use super::result::{ComparisonResult, ConfigurationResult};
 use super::speed::Speed;
-use crate::driver::record::Measurements;
 
 /// One configuration with its results.
 #[derive(Clone, Copy)]
@@ -51,9 +52,9 @@ impl ComparisonResult<'_> {
     }
 }
 
-/// Returns whether the producer, the replication mode and the number of replicas each let a write wait
-/// for a second copy.
-fn safeguards(configuration: &Configuration, results: &[ConfigurationResult]) -> [bool; 3] {
+/// Returns whether the producer, the replication mode, the number of replicas and the minimum ISR each let a
+/// write wait for a second copy, and whether a new leader must have that copy.
+fn safeguards(configuration: &Configuration, results: &[ConfigurationResult]) -> [bool; 5] {
     let runs = || results.iter().flat_map(ConfigurationResult::runs);
     let mode = configuration.spec.options().mode;
     let has_quorum_of_one = mode.properties.is_leaderless() && mode.writes == 1;
@@ -61,6 +62,8 @@ fn safeguards(configuration: &Configuration, results: &[ConfigurationResult]) ->
         runs().any(|run| run.facts.acks_all),
         !mode.properties.acknowledges_alone && !has_quorum_of_one,
         runs().any(|run| run.facts.replication_factor > 1),
+        !mode.properties.has_isr || runs().any(|run| run.facts.min_insync > 1),
+        !runs().any(|run| run.facts.unclean_elections),
     ]
 }
 
@@ -69,15 +72,31 @@ impl<'a> Tradeoff<'a> {
         &self.configuration.label
     }
 
+    /// Returns whether none of its losses is open, and the system ended one that is open with one of `others`.
+    pub(crate) fn limits_loss_of(self, others: &[Self]) -> bool {
+        let is_open = |result: &ConfigurationResult| {
+            matches!(result.summary.figures.loss, Some(LossFigure::Open { .. }))
+        };
+        let is_ended = |result: &ConfigurationResult| {
+            matches!(
+                result.summary.figures.loss,
+                Some(LossFigure::Measured { records: 1.., .. })
+            )
+        };
+        let mut pairs = (others.iter()).flat_map(|other| self.results.iter().zip(other.results));
+        !self.results.iter().any(is_open)
+            && pairs.any(|(own, theirs)| is_ended(own) && is_open(theirs))
+    }
+
     /// Returns the runs with faults that have a verdict.
-    pub(crate) fn runs(self) -> impl Iterator<Item = &'a Measurements> {
+    pub(crate) fn runs(self) -> impl Iterator<Item = &'a FinishedRun> {
         self.results.iter().flat_map(ConfigurationResult::runs)
     }
 
     /// Returns the most severe of its results, which is at best inconclusive if it was not tested in full.
     pub(crate) fn outcome(self) -> Outcome {
         let results = self.results.iter();
-        let outcomes = results.filter_map(|result| result.summary.result);
+        let outcomes = results.map(|result| result.summary.result);
         let best = if self.is_tested {
             Outcome::Passed
         } else {
@@ -89,11 +108,19 @@ impl<'a> Tradeoff<'a> {
     }
 
     pub(crate) fn lost(self) -> Option<u64> {
-        sum_measured(self.results.iter().map(|result| result.summary.lost))
+        sum_measured(
+            self.results
+                .iter()
+                .map(|result| result.summary.totals.lost_acked),
+        )
     }
 
     pub(crate) fn missing(self) -> Option<u64> {
-        sum_measured(self.results.iter().map(|result| result.summary.missing))
+        sum_measured(
+            self.results
+                .iter()
+                .map(|result| result.summary.missing_unacknowledged),
+        )
     }
 
     /// Returns whether its writes stopped in some incident until the fault ended.
@@ -131,7 +158,7 @@ impl<'a> Tradeoff<'a> {
         let effects = self.runs().filter_map(|run| match run.result.effect() {
             // Writes that resume before the fault is healed, as after the destruction of a site,
             // count only as downtime.
-            Some(Effect::Outage) if run.writes_stalled_ms.is_some() => None,
+            Some(Effect::Outage) if run.scenario.writes_stalled_ms.is_some() => None,
             effect => effect,
         });
         effects.min()

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::anyhow;
 use plimsoll_checkers::StoredVerdict;
-use plimsoll_run::{Finished, Job, RunResult, child_spec, run_job};
+use plimsoll_run::{FinishedRun, Job, RunResult, child_spec, run_job};
 use plimsoll_spec::options::Overrides;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -16,7 +16,7 @@ pub struct ChildRun<T: Serialize = ()> {
     /// The verdict, or the reason that there is none.
     pub verdict: anyhow::Result<StoredVerdict<T>>,
     /// The other results, if there is a verdict.
-    pub finished: Option<Box<Finished>>,
+    pub finished: Option<Box<FinishedRun>>,
     /// Whether the cluster or the client does not support the test.
     pub is_refused: bool,
     /// The kinds of fault or the options that caused the error, if they are known.

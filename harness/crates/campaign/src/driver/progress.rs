@@ -176,7 +176,7 @@ fn time_left<K>(
     let mut wall_ms = 0;
     for record in records {
         if let Some(weight) = plan.weight(&record.key)
-            && record.measurements().is_some()
+            && record.finished().is_some()
         {
             weight_done += u64::from(weight);
             wall_ms += record.wall_ms;

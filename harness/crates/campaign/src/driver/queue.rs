@@ -7,7 +7,7 @@ use std::time::Instant;
 use anyhow::bail;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::progress::Activity;
-use plimsoll_run::{Job, RunResult, can_share_cluster, run_job};
+use plimsoll_run::{FinishedRun, Job, RunResult, can_share_cluster, run_job};
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::Key;
 
@@ -15,7 +15,7 @@ use super::directory::CampaignDir;
 use super::manifest::{Manifest, millis};
 use super::pool::{Pool, Strategy};
 use super::progress::{self, Pace, PlanProgress};
-use super::record::{Measurements, RunEnd, RunRecord};
+use super::record::{RunEnd, RunRecord, for_log};
 use super::room::Room;
 
 /// If this many runs fail before any has a verdict, the cause is the setup and not the run.
@@ -45,7 +45,7 @@ pub(crate) trait RunPlan: Sync {
     fn progress(&self) -> &dyn PlanProgress<Self::Key>;
 
     /// Rejects the measurements of a run that did not test what `key` asked for.
-    fn check(&self, _key: &Self::Key, run: Measurements) -> RunEnd {
+    fn check(&self, _key: &Self::Key, run: FinishedRun) -> RunEnd {
         RunEnd::Measured(Box::new(run))
     }
 }
@@ -275,7 +275,7 @@ where
             wall_ms,
         };
         // Resuming retries the others, since the user may have installed what they lacked.
-        if record.measurements().is_some() {
+        if record.finished().is_some() {
             self.dir.append(std::slice::from_ref(&record))?;
         }
         self.records.push(record);
@@ -302,7 +302,7 @@ where
         if self
             .records
             .iter()
-            .all(|record| record.measurements().is_none())
+            .all(|record| record.finished().is_none())
         {
             self.failed_starts += 1;
         }
@@ -321,10 +321,7 @@ where
     /// Any error leaves the result inconclusive, unless it says that the run does not apply.
     fn outcome(&self, key: &P::Key, result: RunResult) -> RunEnd {
         match result {
-            RunResult::Finished(run) => match Measurements::new(*run) {
-                Ok(run) => self.plan.check(key, run),
-                Err(error) => RunEnd::Error(error.to_string()),
-            },
+            RunResult::Finished(run) => self.plan.check(key, for_log(*run)),
             RunResult::NotApplicable(reason, _) => RunEnd::NotApplicable(reason),
             RunResult::Unsupported(reason, _) => RunEnd::Unsupported(reason),
             RunResult::Usage(reason, _) | RunResult::Failed(reason, _) => RunEnd::Error(reason),

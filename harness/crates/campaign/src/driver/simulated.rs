@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 use plimsoll_clusters::{Observer, ResolvedSystem, resolve};
 
 use plimsoll_report::ChangedTimers;
-use plimsoll_run::simulated::{RunSummary, Simulation};
+use plimsoll_run::simulated::{SimulatedRun, Simulation};
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::Overrides;
 
@@ -36,7 +36,7 @@ impl SimulatedTest {
     ///
     /// # Errors
     /// If the simulation cannot be set up.
-    pub fn run(&self, seed: u64, interrupted: &AtomicBool) -> anyhow::Result<RunSummary> {
+    pub fn run(&self, seed: u64, interrupted: &AtomicBool) -> anyhow::Result<SimulatedRun> {
         self.simulation(seed)?
             .summarize(Observer::until(interrupted))
     }

@@ -7,7 +7,7 @@ use plimsoll_checkers::{Cause, Finding, Recommendation};
 use plimsoll_report::document::{Block, Document, Headline, Item, Section};
 use plimsoll_report::text::{join, text_if};
 use plimsoll_report::{Outcome, render};
-use plimsoll_run::Finished;
+use plimsoll_run::FinishedRun;
 use plimsoll_spec::options::Format;
 
 use super::case::Case;
@@ -80,7 +80,7 @@ pub struct Reduction<'a> {
 impl Reduction<'_> {
     /// Prints the result, which is that of the final `run` of the scenario. `example` is the anomaly in
     /// that run, if it recurred.
-    pub fn print(&self, run: &Finished, example: Option<&Finding>) {
+    pub fn print(&self, run: &FinishedRun, example: Option<&Finding>) {
         let headline = match example {
             Some(finding) => {
                 let events = format!("In this run, {}", self.events);
@@ -88,14 +88,14 @@ impl Reduction<'_> {
                 Headline {
                     cause: join([describe_cause(&finding.cause), events], " "),
                     fix: describe_fix(finding.recommendation),
-                    ..Headline::new(run.outcome, run.headline.as_str())
+                    ..Headline::new(run.result, run.headline.as_str())
                 }
             }
             None => Headline {
                 cause: "Whether it occurs depends on timing.".to_owned(),
                 fix: "Repeat the scenario.".to_owned(),
                 ..Headline::new(
-                    self.outcome_without_anomaly(run.outcome),
+                    self.outcome_without_anomaly(run.result),
                     format!("The final run did not show {} again.", self.target.anomaly),
                 )
             },

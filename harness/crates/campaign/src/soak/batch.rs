@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 
 use plimsoll_report::Outcome;
-use plimsoll_report::numbers::sum_measured;
 
 use super::losses::LossSummary;
-use super::record::{Record, RunStatus};
+use super::record::Record;
 
 /// What the runs of one line have in common.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -28,14 +27,15 @@ impl Batches {
     pub(crate) fn add(&mut self, record: &Record) -> bool {
         let has_details =
             record.plan.is_some() || record.dir.is_some() || !record.signatures.is_empty();
-        if has_details || !record.status.is_valid() || record.lost_acked.is_none() {
+        let lost = record.totals.lost_acked.or(record.missing_unacknowledged);
+        if has_details || !record.is_valid() || lost.is_none() {
             return false;
         }
         let key = LineKey {
             configuration: record.configuration.clone(),
-            result: record.outcome(),
-            lost_acknowledged: record.status == RunStatus::PermittedLoss,
-            loss: record.loss.clone(),
+            result: record.result,
+            lost_acknowledged: record.has_permitted_loss(),
+            loss: record.permitted_loss.clone(),
         };
         let sum = self.lines.remove(&key).unwrap_or_default();
         let mut batch = sum.batch.unwrap_or_default();
@@ -47,11 +47,7 @@ impl Batches {
         record.add_fault_kinds(&mut fault_kinds);
         let line = Record {
             fault_kinds,
-            attempted: sum_measured([sum.attempted, record.attempted]),
-            acked: sum_measured([sum.acked, record.acked]),
-            lost_acked: sum_measured([sum.lost_acked, record.lost_acked]),
-            faults: sum_measured([sum.faults, record.faults]),
-            writes_unavailable_ms: sum.writes_unavailable_ms.max(record.writes_unavailable_ms),
+            summary: record.combine(&[&sum.summary, record]),
             wall_ms: sum.wall_ms + record.wall_ms,
             batch: Some(batch),
             ..record.clone()
@@ -70,17 +66,21 @@ pub(crate) fn unbatch(mut line: Record) -> Vec<Record> {
     let Some(batch) = line.batch.take() else {
         return vec![line];
     };
-    let empty = Record {
-        attempted: None,
-        acked: None,
-        lost_acked: None,
-        faults: None,
+    let mut empty = Record {
+        summary: line.combine(&[]),
         wall_ms: 0,
         ..line.clone()
     };
+    // Each run of such a line lost at least one record.
+    if line.has_permitted_loss() {
+        let others = batch.runs.len().saturating_sub(1) as u64;
+        let lost = &mut line.summary.totals.lost_acked;
+        *lost = lost.map(|sum| sum.saturating_sub(others));
+        empty.summary.totals.lost_acked = Some(1);
+    }
     let mut records = Vec::new();
     for (index, run) in batch.runs.iter().enumerate() {
-        // The first record has the sums of all.
+        // The first record has the rest of the sums.
         let mut record = if index == 0 {
             line.clone()
         } else {

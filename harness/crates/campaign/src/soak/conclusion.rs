@@ -251,7 +251,7 @@ fn no_acknowledgment(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTest
 #[cfg(test)]
 mod tests {
     use super::super::manifest::tests::manifest;
-    use super::super::record::RunStatus::{
+    use super::super::record::tests::Ending::{
         self, HarnessFailure, Invalid, Known, PermittedLoss, Refused, Unknown, Valid,
     };
     use super::super::record::tests::{ended, passed};
@@ -261,34 +261,33 @@ mod tests {
     use plimsoll_report::Effect;
 
     /// Returns the ledger of a suite with the configurations `a` and `b`, after these runs of `a`.
-    fn ledger(statuses: &[RunStatus]) -> Ledger {
+    fn ledger(endings: &[Ending]) -> Ledger {
         let suite = Suite::parse("mine", "[[soak.run]]\nname='a'\n[[soak.run]]\nname='b'\n");
         let mut ledger = Ledger::new(&suite.expect("valid"), Shard::WHOLE);
-        for (&status, run) in statuses.iter().zip(0..) {
-            ledger.add(&ended(status, run, "a"));
+        for (&ending, run) in endings.iter().zip(0..) {
+            ledger.add(&ended(ending, run, "a"));
         }
         ledger
     }
 
     #[test]
     fn runs_that_were_cut_short_neither_prevent_a_pass_nor_make_one() {
-        let result =
-            |statuses: &[RunStatus]| outcome(&ledger(statuses), &manifest(), Phase::Finished);
-        let cut_short = [RunStatus::CutShort; 3];
+        let result = |endings: &[Ending]| outcome(&ledger(endings), &manifest(), Phase::Finished);
+        let cut_short = [Ending::CutShort; 3];
         assert_eq!(result(&cut_short), Outcome::Inconclusive);
         assert_eq!(
             result(&[&cut_short[..], &[Valid]].concat()),
             Outcome::Passed
         );
         // A resumed soak begins with them.
-        assert_eq!(ledger(&[Valid, RunStatus::CutShort, Valid]).next_run(), 1);
+        assert_eq!(ledger(&[Valid, Ending::CutShort, Valid]).next_run(), 1);
     }
 
     #[test]
     fn the_exit_code_reflects_the_most_serious_outcome() {
         let few_failures = [Valid, PermittedLoss, Unknown, HarnessFailure];
         let many_failures = [Valid, Valid, Valid, Unknown, Unknown, HarnessFailure];
-        for (statuses, missed_canary, expected) in [
+        for (endings, missed_canary, expected) in [
             (&few_failures[..], false, Exit::Valid),
             (&many_failures, false, Exit::Unknown),
             (&[Valid, Invalid], false, Exit::Violation),
@@ -298,10 +297,10 @@ mod tests {
             (&[Unknown, HarnessFailure], false, Exit::Unknown),
             (&[], false, Exit::Unknown),
         ] {
-            let ledger = ledger(statuses);
+            let ledger = ledger(endings);
             let valid = conclude(&ledger, &manifest(), Phase::Finished).valid;
             let exit = exit(valid, ledger.total.outcomes, missed_canary);
-            assert_eq!(exit, expected, "{statuses:?}");
+            assert_eq!(exit, expected, "{endings:?}");
         }
     }
 
@@ -309,7 +308,7 @@ mod tests {
     fn the_result_has_the_words_of_the_worst_run() {
         use Phase::{Finished, Interrupted};
         let forbidden = Outcome::Forbidden(Effect::Loss);
-        for (statuses, phase, expected) in [
+        for (endings, phase, expected) in [
             (&[Valid][..], Finished, Outcome::Passed),
             (&[Valid], Interrupted, Outcome::Incomplete),
             (&[Valid, PermittedLoss], Finished, Outcome::Passed),
@@ -318,8 +317,8 @@ mod tests {
             (&[Unknown, HarnessFailure], Finished, Outcome::Inconclusive),
             (&[HarnessFailure], Finished, Outcome::HarnessFailed),
         ] {
-            let outcome = outcome(&ledger(statuses), &manifest(), phase);
-            assert_eq!(outcome, expected, "{statuses:?}");
+            let outcome = outcome(&ledger(endings), &manifest(), phase);
+            assert_eq!(outcome, expected, "{endings:?}");
         }
     }
 
@@ -327,10 +326,9 @@ mod tests {
     fn a_known_loss_does_not_name_the_result_of_new_duplicates() {
         let duplicates = Outcome::Forbidden(Effect::Duplicates);
         let mut ledger = ledger(&[Known]);
-        ledger.add(&Record {
-            result: Some(duplicates),
-            ..ended(Invalid, 1, "a")
-        });
+        let mut violation = ended(Invalid, 1, "a");
+        violation.summary.result = duplicates;
+        ledger.add(&violation);
         assert_eq!(outcome(&ledger, &manifest(), Phase::Finished), duplicates);
     }
 
@@ -396,8 +394,7 @@ mod tests {
         let reason = |ledger: &Ledger| conclude(ledger, &manifest(), Phase::Finished).reason();
         assert_eq!(reason(&ledger), None);
         ledger.add(&Record {
-            status: HarnessFailure,
-            finding: "no FUSE".to_owned(),
+            summary: HarnessFailure.because("no FUSE"),
             ..passed(1, "b")
         });
         let untested = reason(&ledger).expect("a reason");
@@ -423,8 +420,7 @@ mod tests {
         ] {
             let mut ledger = ledger(&[Valid]);
             ledger.add(&Record {
-                status: Refused,
-                finding: "why".to_owned(),
+                summary: Refused.because("why"),
                 needs: vec![need.to_owned()],
                 ..passed(1, configuration)
             });
@@ -446,7 +442,7 @@ mod tests {
             let (mut ledger, mut manifest) = (ledger(&[]), manifest());
             (manifest.source, manifest.options) = (Source::Test, options.parse().expect(options));
             ledger.add(&Record {
-                faults: Some(faults),
+                summary: Ending::Valid.with(|totals| totals.faults = Some(faults)),
                 ..passed(0, "a")
             });
             let valid = conclude(&ledger, &manifest, Phase::Finished).valid;
@@ -466,8 +462,7 @@ mod tests {
         let untested = reason(&ledger, &manifest).expect("a reason");
         assert!(untested.starts_with("no partition fault"), "{untested}");
         ledger.add(&Record {
-            status: Refused,
-            finding: "tmpfs".to_owned(),
+            summary: Refused.because("tmpfs"),
             needs: vec!["kill".to_owned()],
             ..passed(1, "a")
         });
@@ -487,7 +482,7 @@ mod tests {
             manifest.source = source;
             for (run, configuration, acked) in [(0, "a", acked[0]), (1, "b", acked[1])] {
                 ledger.add(&Record {
-                    acked: Some(acked),
+                    summary: Ending::Valid.with(|totals| totals.acked = Some(acked)),
                     ..passed(run, configuration)
                 });
             }

@@ -45,7 +45,7 @@ pub(crate) struct Coverage {
 impl Coverage {
     /// An inconclusive run does not count: it could have hidden a bug in any of its situations.
     pub(crate) fn add(&mut self, record: &Record) {
-        if !record.status.is_conclusive() {
+        if !record.is_conclusive() {
             return;
         }
         *self.workloads.entry(record.workload.clone()).or_default() += 1;

@@ -7,7 +7,7 @@ use plimsoll_checkers::{Anomaly, CauseKind, Finding, Recommendation, StoredVerdi
 use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_report::Effect;
 use plimsoll_report::text::{join, text_if};
-use plimsoll_run::{ClientFacts, Finished, InjectedFaults};
+use plimsoll_run::{ClientFacts, FinishedRun, InjectedFaults};
 use plimsoll_spec::options::Overrides;
 use plimsoll_spec::scenario::Scenario;
 use serde::{Deserialize, Serialize};
@@ -49,7 +49,7 @@ pub(crate) struct Evidence {
 impl Evidence {
     /// `positions` has the position of each signature among the run's examples.
     pub(crate) fn new(
-        run: &Finished,
+        run: &FinishedRun,
         verdict: &StoredVerdict,
         positions: &BTreeMap<String, usize>,
     ) -> Self {

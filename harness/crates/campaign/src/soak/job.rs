@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant, SystemTime};
 
-use plimsoll_report::Outcome;
+use plimsoll_report::RunSummary;
 use plimsoll_spec::options::{Overrides, Setting};
 
 use super::evidence::Identity;
 use super::plan::Plan;
-use super::record::{CanaryRun, Record, RunStatus};
+use super::record::{CanaryRun, Record};
 use super::retention::{RUNNING, SCENARIOS};
 use super::runner::Runner;
 use super::suite::{Canary, WeightedConfiguration};
@@ -127,8 +127,7 @@ impl<'a> Job<'a> {
         let result = match self.write_scenario(soak_dir) {
             Ok(()) => self.run(&self.run_overrides(soak_dir), runner),
             Err(error) => Record {
-                result: Some(Outcome::HarnessFailed),
-                finding: format!("writing the scenario: {error}"),
+                summary: RunSummary::harness_failure(format!("writing the scenario: {error}")),
                 ..Record::default()
             },
         };
@@ -175,7 +174,7 @@ impl<'a> Job<'a> {
     /// A simulation is deterministic, so one that found something new is repeated to write its report.
     fn run(&self, overrides: &Overrides, runner: &Runner<'_>) -> Record {
         let needs_no_report =
-            |record: &Record| record.status.is_conclusive() && record.shows_only(&self.documented);
+            |record: &Record| record.is_conclusive() && record.shows_only(&self.documented);
         let simulated = match runner.simulate(overrides, self.seed) {
             Some(record) if needs_no_report(&record) => return record,
             other => other,
@@ -183,11 +182,7 @@ impl<'a> Job<'a> {
         let repeated = runner.run(overrides, self.seed, &self.scratch_dir(runner.dir.path()));
         // A violation stands even if its report cannot be written.
         match simulated {
-            Some(record)
-                if record.status == RunStatus::Invalid && !repeated.status.is_conclusive() =>
-            {
-                record
-            }
+            Some(record) if record.has_new_violation() && !repeated.is_conclusive() => record,
             _ => repeated,
         }
     }
@@ -204,7 +199,7 @@ impl<'a> Job<'a> {
             round: self.run,
             number,
             runs_max: canary.runs,
-            caught: record.status == RunStatus::Invalid && is_expected,
+            caught: record.has_new_violation() && is_expected,
         })
     }
 }
@@ -214,6 +209,7 @@ mod tests {
     use plimsoll_checkers::Anomaly;
 
     use super::*;
+    use crate::soak::record::tests::Ending;
 
     #[test]
     fn only_an_expected_anomaly_catches_a_canary() {
@@ -224,17 +220,19 @@ mod tests {
             overrides: Overrides::default(),
         };
         let job = Job::for_canary(4, &canary, 2, 99);
-        let caught = |status, anomaly| {
+        let caught = |ending: Ending, anomaly| {
             let record = Record {
-                status,
-                violations: [(anomaly, 1)].into(),
+                summary: RunSummary {
+                    violations: [(anomaly, 1)].into(),
+                    ..ending.summary()
+                },
                 ..Record::default()
             };
             job.canary_run(&record).is_some_and(|run| run.caught)
         };
-        assert!(caught(RunStatus::Invalid, Anomaly::TwoLeaders));
-        assert!(!caught(RunStatus::Invalid, Anomaly::Duplicate));
-        assert!(!caught(RunStatus::HarnessFailure, Anomaly::TwoLeaders));
+        assert!(caught(Ending::Invalid, Anomaly::TwoLeaders));
+        assert!(!caught(Ending::Invalid, Anomaly::Duplicate));
+        assert!(!caught(Ending::HarnessFailure, Anomaly::TwoLeaders));
     }
 
     #[test]

@@ -13,7 +13,7 @@ use plimsoll_report::text::join;
 
 use super::findings::{FindingGroup, Standing};
 use super::ledger::{CanaryTally, ConfigurationTally, Ledger};
-use super::record::{Record, RunStatus};
+use super::record::Record;
 
 /// Returns the content of `junit.xml`. A soak that `is_inconclusive` as a whole gets an error.
 pub(crate) fn render(
@@ -119,13 +119,15 @@ fn run_case(record: &Record, ledger: &Ledger) -> TestCase {
         || findings
             .iter()
             .any(|finding| finding.standing() == Standing::Confirmed);
-    let result = match record.status {
-        RunStatus::Invalid if is_confirmed => TestResult::Failed,
-        RunStatus::HarnessFailure => TestResult::Error,
-        _ => TestResult::Skipped,
+    let result = if record.has_new_violation() && is_confirmed {
+        TestResult::Failed
+    } else if record.is_harness_failure() {
+        TestResult::Error
+    } else {
+        TestResult::Skipped
     };
     let dir = record.dir.as_deref().unwrap_or("not retained");
-    let label = record.outcome().label();
+    let label = record.result.label();
     let message = join([label.as_str(), record.main_reason()], ": ");
     let reason = join([label, record.full_reason()], ": ");
     TestCase {
@@ -169,23 +171,23 @@ mod tests {
     use super::super::suite::Suite;
     use super::*;
     use crate::driver::Shard;
+    use crate::soak::record::tests::Ending;
 
     #[test]
-    fn maps_each_status_to_its_junit_element() {
+    fn maps_each_ending_to_its_junit_element() {
         let text = "[[soak.run]]\nname='a <1>'\n[[soak.canary]]\nbug='ignores-deposition'\nanomalies='two-leaders'\n";
         let mut ledger = Ledger::new(&Suite::parse("mine", text).expect("valid"), Shard::WHOLE);
-        let statuses = [
-            RunStatus::Valid,
-            RunStatus::PermittedLoss,
-            RunStatus::Invalid,
-            RunStatus::Unknown,
-            RunStatus::HarnessFailure,
+        let endings = [
+            Ending::Valid,
+            Ending::PermittedLoss,
+            Ending::Invalid,
+            Ending::Unknown,
+            Ending::HarnessFailure,
         ];
-        for (status, run) in statuses.into_iter().zip(0..) {
-            let finding = "x < \"y\" \u{1b}[31m & z".to_owned();
+        for (ending, run) in endings.into_iter().zip(0..) {
             ledger.add(&Record {
-                finding,
-                ..ended(status, run, "a <1>")
+                summary: ending.because("x < \"y\" \u{1b}[31m & z"),
+                ..ended(ending, run, "a <1>")
             });
         }
         let canary = Some(CanaryRun {

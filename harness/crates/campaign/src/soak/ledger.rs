@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use plimsoll_checkers::Validity;
 use plimsoll_report::numbers::sum_measured;
 use plimsoll_report::{ChangedTimers, Outcome};
 use serde::{Deserialize, Serialize};
@@ -10,7 +11,7 @@ use super::coverage::Coverage;
 use super::findings::{FindingGroup, FindingGroups, Standing};
 use super::generate::SearchState;
 use super::losses::LossTally;
-use super::record::{CanaryRun, Record, RunStatus};
+use super::record::{CanaryRun, Record};
 use super::series::Series;
 use super::suite::Suite;
 use crate::driver::{RunNumbers, Shard};
@@ -18,7 +19,7 @@ use crate::driver::{RunNumbers, Shard};
 /// The number of recent violations, and of inconclusive runs, that are kept for the summary.
 const RECENT_MAX: usize = 200;
 
-/// The number of runs by status.
+/// The number of runs by their validity.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Outcomes {
     pub runs: u64,
@@ -33,15 +34,15 @@ pub(crate) struct Outcomes {
 }
 
 impl Outcomes {
-    fn add(&mut self, status: RunStatus) {
+    fn add(&mut self, record: &Record) {
         self.runs += 1;
-        self.permitted_losses += u64::from(status == RunStatus::PermittedLoss);
-        match status {
-            RunStatus::Valid | RunStatus::PermittedLoss => self.valid += 1,
-            RunStatus::Invalid => self.invalid += 1,
-            RunStatus::Known => self.known += 1,
-            RunStatus::Unknown | RunStatus::CutShort => self.unknown += 1,
-            RunStatus::HarnessFailure | RunStatus::Refused => self.harness_failures += 1,
+        self.permitted_losses += u64::from(record.has_permitted_loss());
+        match record.valid {
+            Some(Validity::Valid) => self.valid += 1,
+            Some(Validity::Invalid) if record.is_known => self.known += 1,
+            Some(Validity::Invalid) => self.invalid += 1,
+            Some(Validity::Unknown) => self.unknown += 1,
+            None => self.harness_failures += 1,
         }
     }
 
@@ -97,17 +98,17 @@ impl ConfigurationTally {
     }
 
     fn add(&mut self, record: &Record) {
-        self.outcomes.add(record.status);
-        *self.results.entry(record.outcome()).or_default() += 1;
-        self.attempted = sum_measured([self.attempted, record.attempted]);
-        self.acked = sum_measured([self.acked, record.acked]);
-        self.lost_acked = sum_measured([self.lost_acked, record.lost_acked]);
-        self.faults = sum_measured([self.faults, record.faults]);
+        self.outcomes.add(record);
+        *self.results.entry(record.result).or_default() += 1;
+        self.attempted = sum_measured([self.attempted, record.totals.attempted]);
+        self.acked = sum_measured([self.acked, record.totals.acked]);
+        self.lost_acked = sum_measured([self.lost_acked, record.totals.lost_acked]);
+        self.faults = sum_measured([self.faults, record.totals.faults]);
         self.writes_unavailable_ms_max = self
             .writes_unavailable_ms_max
-            .max(record.writes_unavailable_ms);
+            .max(record.totals.unavailable_ms);
         self.changed_timers = ChangedTimers::union([&self.changed_timers, &record.changed_timers]);
-        if let (Some(acked), Some(_)) = (record.acked, record.lost_acked) {
+        if let (Some(acked), Some(_)) = (record.totals.acked, record.totals.lost_acked) {
             self.acked_verified += acked;
         }
         if let Some(lost) = self.lost_acked
@@ -116,7 +117,7 @@ impl ConfigurationTally {
             self.lost_share = Some(lost as f64 / self.acked_verified as f64);
         }
         self.wall_ms += record.wall_ms;
-        if record.status.is_valid() {
+        if record.is_valid() {
             self.passed_wall_ms += record.wall_ms;
         }
     }
@@ -235,14 +236,14 @@ impl Ledger {
         }
         self.numbered += 1;
         self.search_state.learn(record);
-        if record.status == RunStatus::Refused {
+        if record.is_refused() {
             self.refused += 1;
             self.refusals
-                .insert(record.configuration.clone(), record.finding.clone());
+                .insert(record.configuration.clone(), record.problem().to_owned());
             self.runs.release(record.run);
             return;
         }
-        if record.status == RunStatus::CutShort {
+        if record.is_cut_short() {
             self.cut_short += 1;
             return match record.canary {
                 Some(_) => self.rounds.release(record.run),
@@ -296,28 +297,26 @@ impl Ledger {
             self.systems.insert(record.system.clone());
         }
         self.libraries.extend(record.library.clone());
-        match record.status {
-            RunStatus::Invalid => {
-                self.violations_count += 1;
-                self.strict_violations_count += u64::from(record.fails_only_strict);
-                if record.signatures.is_empty() {
-                    let outcome = record.outcome();
-                    let worst = self.worst_unnamed_violation.get_or_insert(outcome);
-                    *worst = outcome.min(*worst);
-                }
-                if !record.is_repetition {
-                    push_recent(&mut self.violations, record);
-                }
-            }
-            RunStatus::Unknown | RunStatus::HarnessFailure => {
-                push_recent(&mut self.inconclusive, record)
-            }
-            RunStatus::PermittedLoss => {
-                if let Some(loss) = &record.loss {
-                    self.permitted_losses.add(loss);
-                }
-            }
-            _ => {}
+        if record.has_new_violation() {
+            self.add_violation(record);
+        } else if !record.is_conclusive() {
+            push_recent(&mut self.inconclusive, record);
+        } else if record.has_permitted_loss()
+            && let Some(loss) = &record.permitted_loss
+        {
+            self.permitted_losses.add(loss);
+        }
+    }
+
+    fn add_violation(&mut self, record: &Record) {
+        self.violations_count += 1;
+        self.strict_violations_count += u64::from(record.fails_only_strict);
+        if record.signatures.is_empty() {
+            let worst = self.worst_unnamed_violation.get_or_insert(record.result);
+            *worst = record.result.min(*worst);
+        }
+        if !record.is_repetition {
+            push_recent(&mut self.violations, record);
         }
     }
 
@@ -334,7 +333,7 @@ impl Ledger {
             tally.add(record);
             self.total.add(record);
             if !record.is_tiny {
-                self.long_runs.add(record.status);
+                self.long_runs.add(record);
             }
         }
     }
@@ -351,7 +350,7 @@ impl Ledger {
         self.rounds.release(canary_run.round);
         let round = self.open.entry(canary_run.round).or_default();
         round.attempts += 1;
-        round.with_verdict += u32::from(record.status.has_verdict());
+        round.with_verdict += u32::from(record.has_verdict());
         let Round {
             with_verdict,
             attempts,
@@ -363,7 +362,7 @@ impl Ledger {
         else {
             return;
         };
-        tally.runs += u64::from(record.status.has_verdict());
+        tally.runs += u64::from(record.has_verdict());
         // Harness failures do not use up runs, but they must not prolong the round forever.
         let is_exhausted = with_verdict >= canary_run.runs_max
             || attempts >= canary_run.runs_max.saturating_mul(2);
@@ -433,6 +432,7 @@ fn push_recent(latest: &mut VecDeque<Record>, record: &Record) {
 mod tests {
     use super::super::record::tests::passed;
     use super::*;
+    use crate::soak::record::tests::Ending;
 
     fn suite() -> Suite {
         let text = "[[soak.run]]\nname='a'\n[[soak.canary]]\nbug='ignores-deposition'\nanomalies='two-leaders'\n\
@@ -440,7 +440,7 @@ mod tests {
         Suite::parse("mine", text).expect("valid input")
     }
 
-    fn canary_run(round: u64, number: u32, caught: bool, status: RunStatus) -> Record {
+    fn canary_run(round: u64, number: u32, caught: bool, ending: Ending) -> Record {
         Record {
             canary: Some(CanaryRun {
                 bug: "ignores-deposition".to_owned(),
@@ -449,7 +449,7 @@ mod tests {
                 runs_max: 2,
                 caught,
             }),
-            status,
+            summary: ending.summary(),
             ..passed(round, "canary")
         }
     }
@@ -489,9 +489,9 @@ mod tests {
         let mut ledger = Ledger::new(&suite(), Shard::WHOLE);
         assert_eq!(ledger.take_round(1), Some(0));
         assert_eq!(ledger.take_round(1), None);
-        ledger.add(&canary_run(0, 1, false, RunStatus::Valid));
+        ledger.add(&canary_run(0, 1, false, Ending::Valid));
         assert!(!ledger.missed_canary() && ledger.take_round(1) == Some(0));
-        ledger.add(&canary_run(0, 2, true, RunStatus::Invalid));
+        ledger.add(&canary_run(0, 2, true, Ending::Invalid));
         assert!(!ledger.missed_canary() && ledger.take_round(1).is_none());
         assert_eq!(
             (
@@ -500,8 +500,8 @@ mod tests {
             ),
             (1, 2)
         );
-        ledger.add(&canary_run(1, 1, false, RunStatus::Valid));
-        ledger.add(&canary_run(1, 2, false, RunStatus::Valid));
+        ledger.add(&canary_run(1, 1, false, Ending::Valid));
+        ledger.add(&canary_run(1, 2, false, Ending::Valid));
         assert!(ledger.missed_canary());
         assert_eq!(
             (ledger.total.outcomes.runs, ledger.violations_count),
@@ -513,10 +513,10 @@ mod tests {
     fn harness_failures_extend_a_round_up_to_a_limit() {
         let mut ledger = Ledger::new(&suite(), Shard::WHOLE);
         for nth in 1..=3 {
-            ledger.add(&canary_run(0, nth, false, RunStatus::HarnessFailure));
+            ledger.add(&canary_run(0, nth, false, Ending::HarnessFailure));
             assert!(!ledger.missed_canary());
         }
-        ledger.add(&canary_run(0, 4, false, RunStatus::HarnessFailure));
+        ledger.add(&canary_run(0, 4, false, Ending::HarnessFailure));
         assert!(ledger.missed_canary());
         assert_eq!(ledger.canaries[0].runs, 0);
     }
@@ -525,9 +525,9 @@ mod tests {
     fn counts_all_violations_but_keeps_only_recent_ones() {
         let mut ledger = Ledger::new(&suite(), Shard::WHOLE);
         for run in 0..1000 {
-            let status = RunStatus::Invalid;
+            let ending = Ending::Invalid;
             ledger.add(&Record {
-                status,
+                summary: ending.summary(),
                 ..passed(run, "a")
             });
         }

@@ -1,12 +1,12 @@
-//! The summary of one run, stored as a line of `runs.jsonl`.
+//! What a soak keeps of one run, as a line of `runs.jsonl`: its summary, and its place in the search.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
 
 use plimsoll_checkers::history::member::RebalanceProtocol;
-use plimsoll_checkers::{Anomaly, NotTested, StoredVerdict, Totals, Validity};
 use plimsoll_report::text::{join, text_if};
-use plimsoll_report::{ChangedTimers, Outcome};
-use plimsoll_run::simulated::RunSummary;
+use plimsoll_report::{ChangedTimers, Outcome, RunSummary};
+use plimsoll_run::simulated::SimulatedRun;
 use plimsoll_run::{InjectedFaults, Situation};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -16,47 +16,6 @@ use super::losses::LossSummary;
 use super::plan::Plan;
 
 const OVERLOAD: &str = "a leader was lost although no fault was injected, so the machine may be too busy for this cluster";
-
-/// How a run counts in the search and in the exit code. Reports show its [`Record::outcome`] instead.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum RunStatus {
-    Valid,
-    /// Valid, with losses that the settings permit.
-    PermittedLoss,
-    Invalid,
-    /// Invalid, but each of its bugs is known.
-    Known,
-    Unknown,
-    /// The system or the client cannot run this generated scenario. Another takes its place.
-    Refused,
-    /// The time budget ended the run before it had found anything. A resumed soak repeats it.
-    CutShort,
-    /// The run has no verdict, which says nothing about the system under test.
-    #[default]
-    HarnessFailure,
-}
-
-impl RunStatus {
-    pub(crate) fn is_valid(self) -> bool {
-        matches!(self, RunStatus::Valid | RunStatus::PermittedLoss)
-    }
-
-    pub(crate) fn is_violation(self) -> bool {
-        matches!(self, RunStatus::Invalid | RunStatus::Known)
-    }
-
-    pub(crate) fn has_verdict(self) -> bool {
-        !matches!(
-            self,
-            RunStatus::HarnessFailure | RunStatus::Refused | RunStatus::CutShort
-        )
-    }
-
-    pub(crate) fn is_conclusive(self) -> bool {
-        self.has_verdict() && self != RunStatus::Unknown
-    }
-}
 
 /// One attempt to detect a canary's bug.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -99,50 +58,32 @@ pub(crate) struct Record {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub canary: Option<CanaryRun>,
     pub seed: u64,
-    /// The result that the run's own page shows. A refused scenario has none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub result: Option<Outcome>,
-    pub status: RunStatus,
-    /// The main violation, or the reason that the run is inconclusive.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub finding: String,
-    /// The first thing that an inconclusive run did not test.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub not_tested: Option<NotTested>,
+    /// What the run found. Its fields are reachable through `Deref`.
+    #[serde(flatten)]
+    pub summary: RunSummary,
+    /// Whether it has violations, and each of its bugs is known.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_known: bool,
     /// Whether the run stalled in the way that a machine without enough CPU makes it stall.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suspects_overload: bool,
     /// The kinds of fault or the options because of which the run is inconclusive, if they are known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub culprits: Vec<String>,
-    /// Violations by anomaly.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub violations: BTreeMap<Anomaly, u64>,
     /// Whether the run would have had no violation without `--strict`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fails_only_strict: bool,
     /// Present if a log lost records in a way that its settings permit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub loss: Option<LossSummary>,
-    /// This and the next four are the verdict's totals: `None` if not measured.
-    pub attempted: Option<u64>,
-    pub acked: Option<u64>,
-    pub lost_acked: Option<u64>,
-    pub faults: Option<u64>,
+    pub permitted_loss: Option<LossSummary>,
     /// Whether each requested kind of random fault was injected.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub fault_kinds: BTreeMap<String, bool>,
     /// Which request faults of its scenario met a request.
     #[serde(default, skip_serializing_if = "RequestFaults::is_empty")]
     pub request_faults: RequestFaults,
-    /// The write downtime of the worst partition, as in the verdict.
-    pub writes_unavailable_ms: Option<u64>,
     #[serde(default, skip_serializing_if = "ChangedTimers::is_empty")]
     pub changed_timers: ChangedTimers,
-    /// Records removed by retention or compaction; `None` for key-value workloads.
-    pub removed: Option<u64>,
-    /// Acknowledged records that no read covered; `None` for key-value workloads.
-    pub unverified: Option<u64>,
     pub wall_ms: u64,
     /// Peak resident set size of the run's largest process.
     pub run_rss_kib: u64,
@@ -222,13 +163,13 @@ pub(crate) struct Record {
     pub batch: Option<Batch>,
 }
 
-/// The stored form of a record that is not a run, and so has no status, configuration or seed.
+/// The stored form of a record that is not a run, and so has no result, configuration or seed.
 #[derive(Serialize, Deserialize)]
 struct TriageLine {
     nth: u64,
     /// The error that ended the triage early.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    finding: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    reason: Option<String>,
     wall_ms: u64,
     at_ms: u64,
     triage: Triage,
@@ -241,7 +182,7 @@ impl Serialize for Record {
         };
         let line = TriageLine {
             nth: self.nth,
-            finding: self.finding.clone(),
+            reason: self.reason.clone(),
             wall_ms: self.wall_ms,
             at_ms: self.at_ms,
             triage,
@@ -257,7 +198,10 @@ impl<'de> Deserialize<'de> for Record {
             None => Self::deserialize(&json),
             Some(_) => TriageLine::deserialize(&json).map(|line| Self {
                 nth: line.nth,
-                finding: line.finding,
+                summary: RunSummary {
+                    reason: line.reason,
+                    ..RunSummary::default()
+                },
                 wall_ms: line.wall_ms,
                 at_ms: line.at_ms,
                 triage: Some(line.triage),
@@ -268,66 +212,80 @@ impl<'de> Deserialize<'de> for Record {
     }
 }
 
+impl Deref for Record {
+    type Target = RunSummary;
+
+    fn deref(&self) -> &RunSummary {
+        &self.summary
+    }
+}
+
 impl Record {
-    /// Summarizes a run that was simulated in memory. It counts each violated anomaly once.
-    pub(crate) fn from_simulation(run: RunSummary) -> Self {
-        let status = match run.outcome {
-            Outcome::Forbidden(_) => RunStatus::Invalid,
-            Outcome::Permitted(_) if run.totals.lost_acked > Some(0) => RunStatus::PermittedLoss,
-            Outcome::Permitted(_) | Outcome::Passed => RunStatus::Valid,
-            Outcome::HarnessFailed => RunStatus::HarnessFailure,
-            _ => RunStatus::Unknown,
-        };
+    /// Returns the record of a run that was simulated in memory.
+    pub(crate) fn from_simulation(run: SimulatedRun) -> Self {
         let guarantees = run.guarantees.as_ref();
-        let loss = guarantees.and_then(|guarantees| LossSummary::new(&run.causes, guarantees));
-        let mut record = Self {
-            result: Some(run.outcome),
-            status,
-            loss,
-            finding: join([join(&run.forbidden, ", "), run.reason], "; "),
-            violations: run.forbidden.iter().map(|anomaly| (*anomaly, 1)).collect(),
+        Self {
+            summary: run.summary,
+            permitted_loss: guarantees
+                .and_then(|guarantees| LossSummary::new(&run.causes, guarantees)),
             system: run.system,
             situations: run.situations,
             fault_kinds: run.fault_kinds,
             injected: run.injected,
             ..Self::default()
-        };
-        record.apply_totals(run.totals);
-        record
+        }
     }
 
     /// Notes that the time budget has ended the run early. A violation or a stall that it saw still counts.
     pub(crate) fn cut_short(&mut self) {
-        let has_stalled = self.status == RunStatus::Unknown && !self.signatures.is_empty();
-        if self.status == RunStatus::Invalid || has_stalled {
+        let has_stalled = self.is_inconclusive() && !self.signatures.is_empty();
+        if self.is_invalid() || has_stalled {
             return;
         }
-        if self.status.has_verdict() {
-            self.finding.clear();
+        if self.has_verdict() {
+            self.summary.reason = None;
         }
-        self.status = RunStatus::CutShort;
-        self.result = Some(Outcome::Incomplete);
+        self.summary.valid = None;
+        self.summary.result = Outcome::Incomplete;
+        self.summary.not_tested = None;
         self.signatures.clear();
-        self.not_tested = None;
         self.evidence = None;
     }
 
-    /// Returns the result of a run. One without a verdict has no page, and counts as a harness failure.
-    pub(crate) fn outcome(&self) -> Outcome {
-        self.result.unwrap_or(Outcome::HarnessFailed)
+    /// Returns whether the time budget ended the run before it had found anything. A resumed soak repeats it.
+    pub(crate) fn is_cut_short(&self) -> bool {
+        !self.has_verdict() && self.result == Outcome::Incomplete
+    }
+
+    /// Returns whether the system or the client cannot run this generated scenario. Another takes its place.
+    pub(crate) fn is_refused(&self) -> bool {
+        !self.is_applicable()
+    }
+
+    /// Returns whether the run has a violation that is not known.
+    pub(crate) fn has_new_violation(&self) -> bool {
+        self.is_invalid() && !self.is_known
+    }
+
+    /// Returns the main violation, or else why the run is not conclusive. It is empty if the run passed.
+    pub(crate) fn problem(&self) -> &str {
+        let finding = self.finding.as_deref().filter(|_| self.is_invalid());
+        finding.or(self.reason.as_deref()).unwrap_or_default()
     }
 
     /// Returns all that is known about why the run did not pass.
     pub(crate) fn full_reason(&self) -> String {
+        let others = self.violations.values().sum::<u64>().saturating_sub(1);
+        let others = text_if(others > 0, format!("(and {others} more)"));
         let overload = text_if(self.suspects_overload, OVERLOAD);
-        join([&self.finding, &overload], "; ")
+        join([join([self.problem(), &others], " "), overload], "; ")
     }
 
     /// Returns only the first reason why the run is not conclusive.
     pub(crate) fn main_reason(&self) -> &str {
         match &self.not_tested {
             Some(untested) => &untested.missing,
-            None => first_line(&self.finding),
+            None => first_line(self.problem()),
         }
     }
 
@@ -336,36 +294,6 @@ impl Record {
         for (kind, was_injected) in &self.fault_kinds {
             *kinds.entry(kind.clone()).or_default() |= was_injected;
         }
-    }
-
-    fn apply_totals(&mut self, totals: Totals) {
-        self.attempted = totals.attempted;
-        self.acked = totals.acked;
-        self.lost_acked = totals.lost_acked;
-        self.faults = totals.faults;
-        self.writes_unavailable_ms = totals.unavailable_ms;
-        self.unverified = totals.unverified;
-    }
-
-    /// Copies the status, totals and main finding from `verdict`.
-    pub(crate) fn apply_verdict(&mut self, verdict: &StoredVerdict) {
-        self.apply_totals(verdict.totals);
-        self.removed = verdict.counts.get("removed_count").copied();
-        self.violations = violations(verdict);
-        if verdict.valid() == Validity::Unknown {
-            self.not_tested = verdict.not_tested.first().cloned();
-        }
-        (self.status, self.finding) = match verdict.valid() {
-            Validity::Valid if verdict.has_permitted_loss() => {
-                (RunStatus::PermittedLoss, String::new())
-            }
-            Validity::Valid => (RunStatus::Valid, String::new()),
-            Validity::Invalid => (RunStatus::Invalid, finding(verdict)),
-            Validity::Unknown => (
-                RunStatus::Unknown,
-                verdict.reason().unwrap_or_default().to_owned(),
-            ),
-        };
     }
 }
 
@@ -380,34 +308,74 @@ fn readable_plan<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Pl
     serde_json::Value::deserialize(deserializer).map(|json| Plan::deserialize(json).ok())
 }
 
-fn violations(verdict: &StoredVerdict) -> BTreeMap<Anomaly, u64> {
-    let violated = verdict
-        .checked_anomalies
-        .iter()
-        .filter(|entry| entry.violations > 0);
-    violated
-        .map(|entry| (entry.anomaly, entry.violations))
-        .collect()
-}
-
-/// Describes the most serious violation and counts the others.
-fn finding(verdict: &StoredVerdict) -> String {
-    let first = verdict.findings.iter().find(|entry| !entry.is_permitted());
-    let first = first.map(|entry| format!("{}: {}", entry.anomaly, entry.message));
-    let count: u64 = violations(verdict).values().sum();
-    match (first, count) {
-        (None, _) => "a violation".to_owned(),
-        (Some(first), 0 | 1) => first,
-        (Some(first), count) => format!("{first} (and {} more)", count - 1),
-    }
-}
-
 #[cfg(test)]
 pub(super) mod tests {
-    use plimsoll_checkers::Finding;
+    use plimsoll_checkers::{Anomaly, Totals, Validity};
     use plimsoll_report::Effect;
 
     use super::*;
+
+    /// The ways in which the runs of a test can end.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub(crate) enum Ending {
+        Valid,
+        PermittedLoss,
+        Invalid,
+        Known,
+        Unknown,
+        Refused,
+        CutShort,
+        HarnessFailure,
+    }
+
+    impl Ending {
+        /// The summary of a run that ended in this way.
+        pub(crate) fn summary(self) -> RunSummary {
+            let (result, valid) = match self {
+                Self::Valid => (Outcome::Passed, Some(Validity::Valid)),
+                Self::PermittedLoss => (Outcome::Permitted(Effect::Loss), Some(Validity::Valid)),
+                Self::Invalid | Self::Known => {
+                    (Outcome::Forbidden(Effect::Loss), Some(Validity::Invalid))
+                }
+                Self::Unknown => (Outcome::Inconclusive, Some(Validity::Unknown)),
+                Self::HarnessFailure => (Outcome::HarnessFailed, None),
+                Self::CutShort => (Outcome::Incomplete, None),
+                Self::Refused => (Outcome::NotApplicable, None),
+            };
+            let totals = Totals {
+                attempted: Some(1000),
+                acked: Some(900),
+                lost_acked: Some(u64::from(self == Self::PermittedLoss)),
+                faults: Some(2),
+                unavailable_ms: Some(1200),
+                ..Totals::default()
+            };
+            RunSummary {
+                result,
+                valid,
+                totals,
+                ..RunSummary::default()
+            }
+        }
+
+        /// The same, after `edit` has changed its totals.
+        pub(crate) fn with(self, edit: impl FnOnce(&mut Totals)) -> RunSummary {
+            let mut summary = self.summary();
+            edit(&mut summary.totals);
+            summary
+        }
+
+        /// The same, with the violation or the reason that [`Record::problem`] returns.
+        pub(crate) fn because(self, problem: &str) -> RunSummary {
+            let mut summary = self.summary();
+            if summary.is_invalid() {
+                summary.finding = Some(problem.to_owned());
+            } else {
+                summary.reason = Some(problem.to_owned());
+            }
+            summary
+        }
+    }
 
     /// A run that passed.
     pub(crate) fn passed(run: u64, configuration: &str) -> Record {
@@ -416,13 +384,7 @@ pub(super) mod tests {
             run,
             configuration: configuration.to_owned(),
             seed: 100 + run,
-            result: Some(Outcome::Passed),
-            status: RunStatus::Valid,
-            attempted: Some(1000),
-            acked: Some(900),
-            lost_acked: Some(0),
-            faults: Some(2),
-            writes_unavailable_ms: Some(1200),
+            summary: Ending::Valid.summary(),
             wall_ms: 10_000,
             run_rss_kib: 50_000,
             soak_rss_kib: 9_000,
@@ -434,29 +396,20 @@ pub(super) mod tests {
         }
     }
 
-    /// A run with this `status`, and a result that goes with it.
-    pub(crate) fn ended(status: RunStatus, run: u64, configuration: &str) -> Record {
-        let result = match status {
-            RunStatus::Valid => Some(Outcome::Passed),
-            RunStatus::PermittedLoss => Some(Outcome::Permitted(Effect::Loss)),
-            RunStatus::Invalid | RunStatus::Known => Some(Outcome::Forbidden(Effect::Loss)),
-            RunStatus::Unknown => Some(Outcome::Inconclusive),
-            RunStatus::HarnessFailure => Some(Outcome::HarnessFailed),
-            RunStatus::CutShort => Some(Outcome::Incomplete),
-            RunStatus::Refused => None,
-        };
+    /// A run with this `ending`.
+    pub(crate) fn ended(ending: Ending, run: u64, configuration: &str) -> Record {
         Record {
-            result,
-            status,
+            summary: ending.summary(),
+            is_known: ending == Ending::Known,
             ..passed(run, configuration)
         }
     }
 
     #[test]
     fn a_run_that_is_cut_short_keeps_its_finding_and_never_passes() {
-        use RunStatus::{CutShort, HarnessFailure, Invalid, PermittedLoss, Unknown, Valid};
+        use Ending::{CutShort, HarnessFailure, Invalid, PermittedLoss, Unknown, Valid};
 
-        for (status, signature, expected) in [
+        for (ending, signature, expected) in [
             (Valid, None, CutShort),
             (PermittedLoss, Some("permitted-loss-one-node"), CutShort),
             (Unknown, None, CutShort),
@@ -464,50 +417,33 @@ pub(super) mod tests {
             (Unknown, Some("failed-restart"), Unknown),
             (Invalid, Some("lost-write"), Invalid),
         ] {
-            let mut record = ended(status, 0, "a");
+            let mut record = ended(ending, 0, "a");
             record.signatures.extend(signature.map(str::to_owned));
             record.cut_short();
-            assert_eq!(record.status, expected, "{status:?}");
+            let RunSummary { result, valid, .. } = expected.summary();
+            assert_eq!((record.result, record.valid), (result, valid), "{ending:?}");
+            assert_eq!(record.is_cut_short(), expected == CutShort);
             assert_eq!(record.signatures.is_empty(), expected == CutShort);
         }
     }
 
     #[test]
-    fn a_finding_has_the_first_violation_and_a_count() {
-        let mut verdict = StoredVerdict::new(());
-        (verdict.totals.acked, verdict.totals.unavailable_ms) = (Some(7), Some(88));
-        verdict.checked(Anomaly::Duplicate, "");
-        verdict.checked(Anomaly::LostWrite, "");
-        for _ in 0..2 {
-            let duplicate = Finding::new(Anomaly::Duplicate, "twice", &[]);
-            verdict.add_finding(duplicate.permitted_if(Some("it was retried")));
-            verdict.add_finding(Finding::new(Anomaly::LostWrite, "value 5 is gone", &[]));
-        }
+    fn a_violation_is_described_with_the_number_of_the_others() {
         let mut record = passed(0, "a");
-        record.apply_verdict(&verdict);
-        assert_eq!(record.status, RunStatus::Invalid);
-        assert_eq!(record.finding, "lost-write: value 5 is gone (and 1 more)");
-        assert_eq!(record.violations, BTreeMap::from([(Anomaly::LostWrite, 2)]));
+        record.summary = Ending::Invalid.because("lost-write: value 5 is gone");
+        record.summary.violations = [(Anomaly::LostWrite, 2)].into();
         assert_eq!(
-            (record.acked, record.writes_unavailable_ms),
-            (Some(7), Some(88))
+            record.full_reason(),
+            "lost-write: value 5 is gone (and 1 more)"
         );
     }
 
     #[test]
-    fn records_permitted_loss_and_unknown_reasons() {
+    fn the_main_reason_is_the_first_thing_that_was_not_tested() {
         let mut record = passed(0, "a");
-        let mut verdict = StoredVerdict::new(());
-        verdict.totals.lost_acked = Some(1);
-        record.apply_verdict(&verdict);
-        assert_eq!(record.status, RunStatus::PermittedLoss);
-        verdict.add_not_tested("not settled");
-        verdict.add_not_tested("no final read");
-        record.apply_verdict(&verdict);
-        assert_eq!(
-            (record.status, record.finding.as_str()),
-            (RunStatus::Unknown, "not settled; no final read")
-        );
+        record.summary = Ending::Unknown.because("not settled; no final read");
+        record.summary.not_tested = Some("not settled".into());
+        assert_eq!(record.full_reason(), "not settled; no final read");
         assert_eq!(record.main_reason(), "not settled");
     }
 
@@ -515,7 +451,7 @@ pub(super) mod tests {
     fn only_a_triage_is_stored_without_the_fields_of_a_run() {
         let record = Record {
             nth: 5,
-            finding: "no space left".to_owned(),
+            summary: RunSummary::harness_failure("no space left"),
             wall_ms: 10,
             at_ms: 20,
             triage: Some(Triage::default()),
@@ -523,7 +459,7 @@ pub(super) mod tests {
         };
         let read = |line: &serde_json::Value| serde_json::from_str::<Record>(&line.to_string());
         let mut line = serde_json::to_value(&record).unwrap();
-        for field in ["status", "configuration", "seed"] {
+        for field in ["result", "configuration", "seed"] {
             assert!(line.get(field).is_none(), "{line}");
         }
         assert_eq!(read(&line).unwrap(), record);

@@ -10,7 +10,7 @@ use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_engine::duration::Duration;
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_report::{ChangedTimers, Outcome};
-use plimsoll_run::{Deadline, Finished, Job, ScenarioMeasures, child_spec};
+use plimsoll_run::{Deadline, FinishedRun, Job, ScenarioMeasures, child_spec};
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Overrides, Setting};
 use plimsoll_workloads::PipelineKind;
@@ -22,7 +22,7 @@ use super::evidence::Evidence;
 use super::findings::{SignatureInputs, already_tested};
 use super::losses::LossSummary;
 use super::manifest::{SoakDir, Source};
-use super::record::{Record, RunStatus, ViolationSteps};
+use super::record::{Record, ViolationSteps};
 use super::retention::RUNNING;
 use super::shared_servers::SharedServers;
 use crate::driver::{ChildRun, SimulatedTest};
@@ -132,23 +132,23 @@ impl<'a> Runner<'a> {
         let mut record = Record {
             run_rss_kib: child.max_rss_kib,
             culprits: child.culprits,
-            result: Some(Outcome::HarnessFailed),
             ..Record::default()
         };
         match (child.verdict, child.finished) {
             (Ok(verdict), Some(finished)) => match LogLosses::read(&finished.verdict) {
                 Ok(losses) => add_results(&mut record, &finished, &verdict, losses, overrides),
-                Err(error) => record.finding = format!("cannot parse the verdict: {error}"),
+                Err(error) => {
+                    record.summary.reason = Some(format!("cannot parse the verdict: {error}"))
+                }
             },
             (Ok(_), None) => {}
-            (Err(error), _) => record.finding = error.to_string(),
+            (Err(error), _) => record.summary.reason = Some(error.to_string()),
         }
         if child.is_refused
             && self.dir.manifest.source == Source::Generated
             && overrides.contains(Key::Scenario)
         {
-            record.status = RunStatus::Refused;
-            record.result = None;
+            record.summary.result = Outcome::NotApplicable;
         }
         if was_stopped && deadline.is_some_and(Deadline::has_stopped_tests) {
             record.cut_short();
@@ -160,7 +160,7 @@ impl<'a> Runner<'a> {
 /// Fills in `record` from a run that has a verdict, and had these `overrides`.
 fn add_results(
     record: &mut Record,
-    run: &Finished,
+    run: &FinishedRun,
     verdict: &StoredVerdict,
     losses: Option<LogLosses>,
     overrides: &Overrides,
@@ -171,9 +171,8 @@ fn add_results(
         Ok(spec) => spec.options().clone(),
         Err(_) => overrides.options(),
     };
-    record.apply_verdict(verdict);
-    record.result = Some(run.outcome);
-    record.loss = losses.as_ref().and_then(LogLosses::summary);
+    record.summary = run.summary.clone();
+    record.permitted_loss = losses.as_ref().and_then(LogLosses::summary);
     record.system = run.tested_system.name();
     record.library = run.client.as_ref().map(|client| client.title.clone());
     record.workload = options.workload.name().to_owned();
@@ -184,7 +183,8 @@ fn add_results(
     record.situations.clone_from(&run.situations);
     record.fault_kinds.clone_from(&run.fault_kinds);
     record.injected.clone_from(&run.injected);
-    if let Some(scenario) = &run.scenario {
+    let scenario = &run.scenario;
+    if run.has_scenario {
         // Virtual time is no share of the run's real time.
         if !capabilities(&overrides.options()).has_virtual_time {
             record.scenario_ms = Some(scenario.active_ms);
@@ -199,7 +199,7 @@ fn add_results(
     let causes = losses.map(|losses| losses.causes).unwrap_or_default();
     let positions = SignatureInputs::new(run, verdict, causes, &options).apply_to(record);
     for (signature, position) in &positions {
-        if let Some(scenario) = &run.scenario
+        if run.has_scenario
             && let Some(example) = run.examples.get(*position)
         {
             record

@@ -18,7 +18,7 @@ use super::install::Installer;
 use super::job::Job;
 use super::ledger::{Ledger, Outcomes};
 use super::manifest::{SoakDir, Source};
-use super::record::{Record, RunStatus};
+use super::record::Record;
 use super::run_order::RunOrder;
 use super::runner::Runner;
 use super::search::{Search, corpus_file};
@@ -335,28 +335,22 @@ impl<'a> SoakStrategy<'a> {
     fn is_report_due(&self, record: &Record) -> bool {
         let is_news = record.evidence.is_some() || record.triage.is_some();
         let is_routine = self.dir.manifest.is_simulated_search()
-            || record.is_tiny && record.status != RunStatus::HarnessFailure;
+            || record.is_tiny && !record.is_harness_failure();
         let is_reported = is_news || !is_routine;
         (is_reported && !record.is_repetition) || self.reported.elapsed() >= REPORT_INTERVAL
     }
 
     fn check_health(&mut self, record: &Record) {
-        let streak = |status, count: u32| {
-            if record.status == status {
-                count + 1
-            } else {
-                0
-            }
-        };
-        self.consecutive_failures = streak(RunStatus::HarnessFailure, self.consecutive_failures);
-        self.consecutive_refusals = streak(RunStatus::Refused, self.consecutive_refusals);
+        let streak = |continues: bool, count: u32| if continues { count + 1 } else { 0 };
+        self.consecutive_failures = streak(record.is_harness_failure(), self.consecutive_failures);
+        self.consecutive_refusals = streak(record.is_refused(), self.consecutive_refusals);
         let outcomes = self.ledger.total.outcomes;
         let never_started = outcomes.only_failures() && outcomes.runs >= INITIAL_FAILURES_MAX;
         let is_hopeless = never_started || self.consecutive_refusals >= REFUSALS_MAX;
         if is_hopeless && !self.is_stopping {
             say!(
                 "soak: stopping because no run could be completed; the last error was: {}",
-                record.finding
+                record.problem()
             );
             self.is_stopping = true;
         }
@@ -372,7 +366,7 @@ impl<'a> SoakStrategy<'a> {
 
     fn print_progress(&self, record: &Record) {
         let line = summary::progress_line(&self.ledger, record);
-        let is_violation = record.canary.is_none() && record.status == RunStatus::Invalid;
+        let is_violation = record.canary.is_none() && record.has_new_violation();
         if is_violation && Screen::stderr().color {
             plimsoll_report::say::raw(&paint(Status::Invalid, &line));
         } else {
@@ -429,17 +423,18 @@ fn time_lost(install_time: Duration, jobs: usize) -> Duration {
 /// last run missed the bug.
 fn should_keep(record: &Record) -> bool {
     match &record.canary {
-        None => match record.status {
-            RunStatus::Invalid | RunStatus::Unknown if !record.is_repetition => true,
-            RunStatus::HarnessFailure => true,
-            // One that had to be killed has a reason, and a history that nothing has checked.
-            RunStatus::CutShort => !record.finding.is_empty(),
-            // The first run of a finding.
-            _ => record.evidence.is_some(),
-        },
+        // One that had to be killed has a reason, and a history that nothing has checked.
+        None if record.is_cut_short() => record.reason.is_some(),
+        None => {
+            let is_notable = record.has_new_violation() || record.is_inconclusive();
+            let is_first_of_finding = record.evidence.is_some();
+            record.is_harness_failure()
+                || is_first_of_finding
+                || (is_notable && !record.is_repetition)
+        }
         Some(canary_run) => {
-            record.status == RunStatus::HarnessFailure
-                || (record.status != RunStatus::CutShort
+            record.is_harness_failure()
+                || (!record.is_cut_short()
                     && !canary_run.caught
                     && canary_run.number >= canary_run.runs_max)
         }
@@ -450,22 +445,24 @@ fn should_keep(record: &Record) -> bool {
 fn is_surplus(record: &Record, earlier: Outcomes) -> bool {
     record.is_tiny
         && record.evidence.is_none()
-        && !record.status.is_conclusive()
+        && !record.is_conclusive()
         && earlier.unknown + earlier.harness_failures >= INCONCLUSIVE_KEPT_MAX
 }
 
 #[cfg(test)]
 #[test]
 fn only_the_first_inconclusive_tiny_runs_are_kept() {
-    for (is_tiny, status, unknown, expected) in [
-        (true, RunStatus::Unknown, INCONCLUSIVE_KEPT_MAX, true),
-        (true, RunStatus::Unknown, INCONCLUSIVE_KEPT_MAX - 1, false),
-        (true, RunStatus::Invalid, INCONCLUSIVE_KEPT_MAX, false),
-        (false, RunStatus::Unknown, INCONCLUSIVE_KEPT_MAX, false),
+    use super::record::tests::Ending;
+
+    for (is_tiny, ending, unknown, expected) in [
+        (true, Ending::Unknown, INCONCLUSIVE_KEPT_MAX, true),
+        (true, Ending::Unknown, INCONCLUSIVE_KEPT_MAX - 1, false),
+        (true, Ending::Invalid, INCONCLUSIVE_KEPT_MAX, false),
+        (false, Ending::Unknown, INCONCLUSIVE_KEPT_MAX, false),
     ] {
         let record = Record {
             is_tiny,
-            status,
+            summary: ending.summary(),
             ..Record::default()
         };
         let earlier = Outcomes {

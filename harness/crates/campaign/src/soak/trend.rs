@@ -265,11 +265,12 @@ fn add(file: &Path, night: Night) -> anyhow::Result<()> {
 #[cfg(test)]
 pub(super) mod tests {
     use super::super::manifest::tests::manifest;
+    use super::super::record::Record;
     use super::super::record::tests::{ended, passed};
-    use super::super::record::{Record, RunStatus};
     use super::super::suite::Suite;
     use super::*;
     use crate::driver::Shard;
+    use crate::soak::record::tests::Ending;
 
     /// Returns a ledger with a run that passed, and one for each list of signatures.
     pub(crate) fn ledger(runs: &[&[&str]]) -> Ledger {
@@ -279,7 +280,7 @@ pub(super) mod tests {
         for (signatures, run) in runs.iter().zip(1..) {
             ledger.add(&Record {
                 signatures: signatures.iter().map(ToString::to_string).collect(),
-                ..ended(RunStatus::Invalid, run, "a")
+                ..ended(Ending::Invalid, run, "a")
             });
         }
         ledger

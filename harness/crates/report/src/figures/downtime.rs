@@ -1,8 +1,11 @@
 //! Decides what ended the outages of a run, and words the result.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
-use plimsoll_checkers::{Downtime, LogVerdict, MIN_OUTAGE_NS, SiteMeasures};
+use plimsoll_checkers::{
+    Downtime, LogVerdict, MIN_OUTAGE_NS, PartitionOutages, SiteMeasures, Spans,
+};
 use serde::{Deserialize, Serialize};
 
 use super::script::{Heal, MS, Script};
@@ -121,14 +124,14 @@ impl fmt::Display for DowntimeFigure {
     }
 }
 
-impl Script<'_> {
-    /// Returns the figure of a workload that measures only the total of its outages.
-    pub(super) fn total_downtime(&self, ms: u64) -> DowntimeFigure {
-        if self.is_random {
-            DowntimeFigure::Staged { ms }
-        } else {
-            DowntimeFigure::Measured { ms }
-        }
+/// Returns the figure of `outages` whose total is `ms`. A workload that has only the total has no `outages`.
+pub(super) fn of_total(ms: u64, outages: &PartitionOutages, script: &Script<'_>) -> DowntimeFigure {
+    if script.is_random {
+        DowntimeFigure::Staged { ms }
+    } else if outages.0.is_empty() {
+        DowntimeFigure::Measured { ms }
+    } else {
+        worst_partition(&outages.0, None, script)
     }
 }
 
@@ -143,14 +146,14 @@ pub(super) fn of_writes(
     // The reports on sites give this recovery time, and the two must not differ.
     match sites.resumed_after_destruction_ms() {
         Some(ms) => DowntimeFigure::Measured { ms },
-        None => worst_partition(outages, None, script),
+        None => worst_partition(&outages.outages_ns, None, script),
     }
 }
 
 pub(super) fn of_reads(verdict: &LogVerdict, script: &Script<'_>) -> DowntimeFigure {
     let metadata_age_ms = script.consumer_metadata_age_ms();
     let outages = &verdict.measures.unavailable.reads;
-    let mut worst = worst_partition(outages, metadata_age_ms, script);
+    let mut worst = worst_partition(&outages.outages_ns, metadata_age_ms, script);
     let Some(limit_ms) = metadata_age_ms else {
         return worst;
     };
@@ -187,12 +190,12 @@ pub(super) fn waits_for_lag(outages: &Downtime, script: &Script<'_>) -> bool {
 
 /// `metadata_age_ms` bounds the outage of clients that a replaced leader answers without an error.
 fn worst_partition(
-    outages: &Downtime,
+    partitions: &BTreeMap<String, Spans>,
     metadata_age_ms: Option<u64>,
     script: &Script<'_>,
 ) -> DowntimeFigure {
     let mut worst = DowntimeFigure::Measured { ms: 0 };
-    for (key, outages) in &outages.outages_ns {
+    for (key, outages) in partitions {
         let own_ns =
             |&(from, to): &Outage| (to - from).saturating_sub(staged_ns((from, to), script));
         let ms = outages.iter().map(own_ns).sum::<u64>() / MS;

@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use plimsoll_checkers::history::ChangedTimer;
-use plimsoll_checkers::{CauseKind, FaultEffect, LogVerdict, LossCause, LostRecord, Permitted};
+use plimsoll_checkers::{
+    CauseKind, FaultEffect, LogVerdict, LossCause, LostRecord, Permitted, missing_send_times,
+};
 use serde::{Deserialize, Serialize};
 
-use super::script::{Heal, MS, Script, StagedLag};
+use super::script::{Heal, MS, Script};
 use crate::numbers::count;
 
 const SECOND: u64 = 1_000 * MS;
@@ -16,7 +18,7 @@ const PAUSE_GAPS: u64 = 10;
 /// Fewer records show no rate.
 const OPEN_RECORDS_MIN: usize = 3;
 
-/// How many acknowledged records were lost. The variants are ordered from the least to the most severe.
+/// How many records were lost. The variants are ordered from the least to the most severe.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum LossFigure {
@@ -45,8 +47,8 @@ pub enum LossFigure {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Exposure {
-    /// Those that the schedule of random faults happened to expose.
-    RandomFaults,
+    /// Those that the schedule of the faults happened to expose.
+    Schedule,
     /// Those that the followers have not copied yet, although they are in sync.
     Unreplicated,
     /// Those that were written while the followers were behind.
@@ -61,7 +63,7 @@ impl Exposure {
     /// Says which records were lost, after a sentence that has counted them. It may be empty.
     pub(crate) fn clause(self) -> &'static str {
         match self {
-            Self::RandomFaults => "",
+            Self::Schedule => "",
             Self::Unreplicated => "all that the followers had not copied yet",
             Self::WhileLagging => "all that were written while the followers lagged",
             Self::Unsynced => "all that were not yet on disk",
@@ -76,7 +78,7 @@ impl fmt::Display for LossFigure {
         match self {
             Self::Measured { records, .. } => f.write_str(&count(*records)),
             Self::Staged { exposure } => f.write_str(match exposure {
-                Exposure::RandomFaults => "some",
+                Exposure::Schedule => "some",
                 Exposure::Unreplicated => "all not yet copied",
                 Exposure::WhileLagging => "all while followers lag",
                 Exposure::Unsynced => "all not yet on disk",
@@ -89,26 +91,43 @@ impl fmt::Display for LossFigure {
     }
 }
 
-pub(super) fn of_log(verdict: &LogVerdict, script: &Script<'_>) -> LossFigure {
-    let measures = &verdict.measures;
-    if script.is_random && measures.lost_acked > 0 {
-        let exposure = Exposure::RandomFaults;
+/// Returns the figure of a workload that only counts its lost writes. Nothing shows what ended that loss.
+pub(super) fn of_count(records: u64, ms: Option<u64>, script: &Script<'_>) -> LossFigure {
+    if records > 0 && !script.timeline.faults.is_empty() {
+        let exposure = Exposure::Schedule;
         return LossFigure::Staged { exposure };
     }
-    if let Some(open) = open_loss(verdict, script) {
+    LossFigure::Measured { records, ms }
+}
+
+pub(super) fn of_log(verdict: &LogVerdict, script: &Script<'_>) -> LossFigure {
+    let measures = &verdict.measures;
+    let records = measures.lost_acked + measures.missing_unacknowledged;
+    if script.is_random && records > 0 {
+        let exposure = Exposure::Schedule;
+        return LossFigure::Staged { exposure };
+    }
+    let has_missing = measures.missing_unacknowledged > 0;
+    let missing = has_missing.then(|| missing_send_times(script.history, script.timeline));
+    let missing = missing.unwrap_or_default();
+    if let Some(open) = open_loss(verdict, &missing, script) {
         return open;
     }
-    let exposures = measures.lost.iter().filter_map(|record| {
+    let of_lost = measures.lost.iter().filter_map(|record| {
         let cause = &measures.causes[record.cause];
         // What a bug loses follows no rule. `--strict` forbids what the settings permit, too.
         let has_rule = cause.permitted == Permitted::Yes
             || verdict.guarantees.strict && !cause.kind.is_unknown();
         has_rule.then(|| exposure(record, cause, script))?
     });
+    let of_missing = missing.iter().flat_map(|(key, sent_ns)| {
+        (sent_ns.iter()).filter_map(|time_ns| lag_exposure(key, *time_ns, script))
+    });
+    let exposures = of_lost.chain(of_missing);
     match exposures.max() {
         Some(exposure) if !script.timeline.faults.is_empty() => LossFigure::Staged { exposure },
         _ => LossFigure::Measured {
-            records: measures.lost_acked,
+            records,
             ms: span_ms(verdict),
         },
     }
@@ -123,11 +142,17 @@ fn span_ms(verdict: &LogVerdict) -> Option<u64> {
     // The span is rounded up too.
     let longest_wait_ms = waits_ns.max().map(|ns| ns / MS + 1);
     let span_ms = verdict.totals.lost_ms;
-    span_ms.filter(|ms| Some(*ms) > longest_wait_ms)
+    let has_acks = verdict.measures.unacknowledged == 0;
+    span_ms.filter(|ms| has_acks && Some(*ms) > longest_wait_ms)
 }
 
-/// Returns the figure of the partitions that were still losing records when a network fault was healed.
-fn open_loss(verdict: &LogVerdict, script: &Script<'_>) -> Option<LossFigure> {
+/// Returns the figure of the partitions that were still losing records when a fault was healed. `missing` has
+/// the times at which each partition was sent records with acks=0 that it lacks.
+fn open_loss(
+    verdict: &LogVerdict,
+    missing: &[(String, Vec<u64>)],
+    script: &Script<'_>,
+) -> Option<LossFigure> {
     let mut acks_ns: BTreeMap<(&str, usize), Vec<u64>> = BTreeMap::new();
     for record in &verdict.measures.lost {
         let loss = (record.key.as_str(), record.cause);
@@ -135,17 +160,16 @@ fn open_loss(verdict: &LogVerdict, script: &Script<'_>) -> Option<LossFigure> {
     }
     let mut rates: BTreeMap<&str, f64> = BTreeMap::new();
     let mut is_bounded = true;
-    for ((key, cause), times_ns) in acks_ns {
-        let faults = &verdict.measures.causes[cause].faults;
-        for heal in script
-            .heals
-            .iter()
-            .filter(|heal| faults.contains(&heal.fault.id))
-        {
-            if let Some(rate) = rate_until(heal, &times_ns) {
-                rates.insert(key, rate);
-                is_bounded &= script.had_misleading_leader(key, heal);
-            }
+    for heal in &script.heals {
+        let causes = &verdict.measures.causes;
+        let of_lost = (acks_ns.iter())
+            .filter(|((_, cause), _)| causes[*cause].faults.contains(&heal.fault.id))
+            .filter_map(|((key, _), times_ns)| Some((*key, rate_until(heal, times_ns)?)));
+        let of_missing = (missing.iter())
+            .filter_map(|(key, sent_ns)| Some((key.as_str(), missing_rate(heal, sent_ns)?)));
+        for (key, rate) in of_lost.chain(of_missing) {
+            rates.insert(key, rate);
+            is_bounded &= script.had_misleading_leader(key, heal);
         }
     }
     if rates.is_empty() {
@@ -177,14 +201,26 @@ fn rate_until(heal: &Heal<'_>, acks_ns: &[u64]) -> Option<f64> {
     (!has_paused).then(|| SECOND as f64 / gap_ns as f64)
 }
 
+/// Returns the rate of the sorted sends in records per second, if they kept going missing until `heal`. No
+/// response paces them, so they can go missing in bursts, and at a node that does not run.
+fn missing_rate(heal: &Heal<'_>, sent_ns: &[u64]) -> Option<f64> {
+    let fault_ns = heal.fault.from_ns..heal.time_ns;
+    let during = Vec::from_iter(sent_ns.iter().filter(|ns| fault_ns.contains(ns)));
+    if during.len() < OPEN_RECORDS_MIN {
+        return None;
+    }
+    let (first_ns, last_ns) = (*during.first()?, *during.last()?);
+    let mean_gap_ns = (last_ns - first_ns) / (during.len() as u64 - 1);
+    let longest_gap_ns = during.windows(2).map(|pair| pair[1] - pair[0]).max()?;
+    let is_due = heal.time_ns - last_ns <= longest_gap_ns + PAUSE_GAPS * mean_gap_ns;
+    let length_ns = fault_ns.end - fault_ns.start;
+    is_due.then(|| (during.len() as u64 * SECOND) as f64 / length_ns as f64)
+}
+
 /// Returns the records that `record` is one of, if the steps decided how many of those there were.
 fn exposure(record: &LostRecord, cause: &LossCause, script: &Script<'_>) -> Option<Exposure> {
-    if let Some(lag) = script.lag_at(record.acked_ns) {
-        return Some(if has_shrunk_isr(&record.key, lag, script) {
-            Exposure::WhileLagging
-        } else {
-            Exposure::Unreplicated
-        });
+    if let Some(exposure) = lag_exposure(&record.key, record.acked_ns, script) {
+        return Some(exposure);
     }
     match cause.kind {
         CauseKind::LeaderChange => None,
@@ -194,8 +230,15 @@ fn exposure(record: &LostRecord, cause: &LossCause, script: &Script<'_>) -> Opti
     }
 }
 
-fn has_shrunk_isr(key: &str, lag: &StagedLag, script: &Script<'_>) -> bool {
+/// Returns the exposure of a write to partition `key` at `time_ns`, if a step had blocked replication then.
+fn lag_exposure(key: &str, time_ns: u64, script: &Script<'_>) -> Option<Exposure> {
+    let lag = script.lag_at(time_ns)?;
     let partition = script.timeline.leaders.partitions.get(key);
     let size = |time_ns: &u64| Some(partition?.at(*time_ns)?.isr.len());
-    size(lag.span_ns.end()) < size(lag.span_ns.start())
+    let has_shrunk_isr = size(lag.span_ns.end()) < size(lag.span_ns.start());
+    Some(if has_shrunk_isr {
+        Exposure::WhileLagging
+    } else {
+        Exposure::Unreplicated
+    })
 }

@@ -31,7 +31,7 @@ use crate::stalls::{Clients, Stall, Stalls};
 /// The loss and the downtime of a run. `None` means not measured.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Figures {
-    /// The acknowledged records that were lost.
+    /// The acknowledged records that were lost, or with acks=0 the records that went missing.
     pub loss: Option<LossFigure>,
     /// For how long the worst partition took no writes. The time of a staged lag does not count.
     pub write_downtime: Option<DowntimeFigure>,
@@ -50,18 +50,21 @@ impl Figures {
         stalls: &Stalls,
         sites: &SiteMeasures,
     ) -> Self {
-        let script = Script::new(history, timeline);
-        let totals = verdict.totals();
+        let mut script = Script::new(history, timeline);
+        let is_log = matches!(verdict, AnyVerdict::Log(_));
+        if !is_log {
+            script.ignore_heals_of_clients();
+        }
+        let (totals, outages) = (verdict.totals(), verdict.outages());
         let mut figures = Self {
-            loss: totals.lost_acked.map(|records| LossFigure::Measured {
-                records,
-                ms: totals.lost_ms,
-            }),
-            write_downtime: totals.unavailable_ms.map(|ms| script.total_downtime(ms)),
-            read_downtime: (totals.reads_unavailable_ms).map(|ms| script.total_downtime(ms)),
+            loss: (totals.lost_acked)
+                .map(|records| loss::of_count(records, totals.lost_ms, &script)),
+            write_downtime: (totals.unavailable_ms)
+                .map(|ms| downtime::of_total(ms, &outages.writes, &script)),
+            read_downtime: (totals.reads_unavailable_ms)
+                .map(|ms| downtime::of_total(ms, &outages.reads, &script)),
             waits_for_lag: false,
         };
-        let is_log = matches!(verdict, AnyVerdict::Log(_));
         if let AnyVerdict::Log(log) = verdict {
             figures.loss = figures.loss.map(|_| loss::of_log(log, &script));
             if !script.is_random {

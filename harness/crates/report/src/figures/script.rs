@@ -11,6 +11,7 @@ pub(super) const MS: u64 = 1_000_000;
 
 /// The faults of a run, by their part in its scenario.
 pub(super) struct Script<'a> {
+    pub history: &'a History,
     pub header: Option<&'a Header>,
     pub timeline: &'a Timeline,
     /// Whether the faults were random, so that every total depends on their schedule.
@@ -39,6 +40,7 @@ impl<'a> Script<'a> {
         let header = history.header();
         let has_random_kinds = header.is_some_and(|header| !header.fault_kinds.is_empty());
         let mut script = Self {
+            history,
             header,
             timeline,
             is_random: has_random_kinds && !timeline.faults.is_empty(),
@@ -62,6 +64,18 @@ impl<'a> Script<'a> {
             (script.heals).extend(ends_ns.map(|time_ns| Heal { fault, time_ns }));
         }
         script
+    }
+
+    /// Leaves out the heals of faults that hit only clients. Production restarts a crashed client too, so an
+    /// outage that lasts until then is the system's own.
+    pub fn ignore_heals_of_clients(&mut self) {
+        let Some(header) = self.header else {
+            return;
+        };
+        self.heals.retain(|heal| {
+            let targets = &heal.fault.targets;
+            targets.is_empty() || targets.iter().any(|target| header.nodes.contains(target))
+        });
     }
 
     /// Returns the staged lag that was in force at `time_ns`.

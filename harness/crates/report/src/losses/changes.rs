@@ -75,6 +75,18 @@ impl Change {
         }
     }
 
+    /// Returns whether it is news by itself. The others follow whenever a broker goes or returns.
+    pub fn is_major(&self) -> bool {
+        !matches!(
+            self.kind,
+            ChangeKind::Left
+                | ChangeKind::Responsive
+                | ChangeKind::BecameLeader
+                | ChangeKind::LeftIsr
+                | ChangeKind::JoinedIsr
+        )
+    }
+
     pub fn describe(&self) -> String {
         let node = &self.node;
         let partitions = self.describe_partitions();

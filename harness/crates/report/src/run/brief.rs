@@ -3,6 +3,7 @@
 use plimsoll_checkers::{AnyVerdict, FaultWindow};
 
 use super::context::Context;
+use super::log;
 use crate::document::{Block, Brief, Headline, Item};
 use crate::events::fault_label;
 use crate::figures::DowntimeFigure;
@@ -17,9 +18,14 @@ const EVENTS_MAX: usize = 8;
 /// Returns the screen of a run with this `headline`. `next_steps` are paths and commands.
 pub(super) fn build(context: &Context<'_>, headline: Headline, next_steps: Vec<Block>) -> Brief {
     let mut overview = Vec::new();
-    if let Some(scenario) = &context.meta.header.scenario {
+    if context.is_watch() || context.meta.header.scenario.is_some() {
         overview.push(Block::Listing(String::new(), events(context)));
         overview.push(Block::Paragraph(downtime(context)));
+    }
+    if let AnyVerdict::Log(verdict) = context.verdict {
+        overview.push(Block::Paragraph(log::watched_topics(verdict)));
+    }
+    if let Some(scenario) = &context.meta.header.scenario {
         let header = &context.meta.header;
         if header.consumer_metadata_age_ms.is_none() {
             overview.push(ChangedTimers(header.changed_timers.clone()).note());
@@ -36,13 +42,17 @@ pub(super) fn build(context: &Context<'_>, headline: Headline, next_steps: Vec<B
     }
 }
 
-/// Returns the faults, the failovers during them and their heals, each with its time.
+/// Returns the faults, the failovers during them and their heals, and the brokers that came and went without
+/// a fault. Each has its time.
 fn events(context: &Context<'_>) -> String {
     let mut events = failovers(context);
     let faults = &context.events.faults;
     events.extend(faults.iter().map(|fault| (fault.from_ns, label(fault))));
     let heal = |fault: &FaultWindow| Some((fault.heal_began_ns?, format!("heal {}", label(fault))));
     events.extend(faults.iter().filter_map(heal));
+    let changes = context.losses.observed_changes.iter().flatten();
+    let changes = changes.filter(|change| change.during_fault.is_none() && change.is_major());
+    events.extend(changes.map(|change| (change.time_ns, change.describe())));
     events.sort_by_key(|(time_ns, _)| *time_ns);
     let lines = events.into_iter().map(|(ns, text)| (timestamp(ns), text));
     let mut lines = Vec::from_iter(
@@ -106,10 +116,11 @@ fn failovers(context: &Context<'_>) -> Vec<(u64, String)> {
 /// Gives the downtimes that were measured.
 fn downtime(context: &Context<'_>) -> String {
     let figures = context.figures;
+    let topic = text_if(context.is_watch(), " of the probe topic");
     let describe = |name: &str, figure: Option<DowntimeFigure>| {
         let text = figure.map(|figure| join([figure.to_string(), figure.remark()], ", "));
         text.map_or_else(String::new, |text| {
-            sentence(&format!("{name} downtime: {text}"))
+            sentence(&format!("{name} downtime{topic}: {text}"))
         })
     };
     let sentences = [

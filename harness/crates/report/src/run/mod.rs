@@ -36,6 +36,7 @@ use crate::meta::{RunMeta, is_external};
 use crate::outcome::{Effect, Outcome};
 use crate::render::{self, Screen};
 use crate::stalls::Stalls;
+use crate::summary::RunSummary;
 use crate::tested_system::TestedSystem;
 use crate::timeline::SmallTimeline;
 use crate::timers::ChangedTimers;
@@ -56,15 +57,10 @@ pub struct RunReport<'h> {
     events: RunEvents<'h>,
     verdict: AnyVerdict,
     stalls: Stalls,
-    outcome: Outcome,
-    figures: Figures,
+    summary: RunSummary,
     meta: RunMeta,
     /// Empty unless the workload is a log.
     losses: LossReport,
-    /// Empty unless the workload is a log.
-    sites: SiteMeasures,
-    /// Present only for a log whose writes do not wait for its followers.
-    records_at_risk: Option<RecordsAtRisk>,
     /// The path of the HTML page, once it has been written.
     page: String,
 }
@@ -132,17 +128,20 @@ impl<'h> RunReport<'h> {
             ),
             _ => Default::default(),
         };
-        Self {
+        let summary = RunSummary {
             figures: Figures::new(history, &events.timeline, &verdict, &stalls, &sites),
+            records_at_risk,
+            sites,
+            ..RunSummary::of_verdict(&verdict, outcome)
+        };
+        Self {
             history,
             events,
             stalls,
-            outcome,
+            summary,
             verdict,
             meta,
             losses,
-            sites,
-            records_at_risk,
             page: String::new(),
         }
     }
@@ -154,12 +153,12 @@ impl<'h> RunReport<'h> {
 
     /// Returns the result of the run, which every report of it shows.
     pub fn outcome(&self) -> Outcome {
-        self.outcome
+        self.summary.result
     }
 
-    /// Returns the loss and the downtime, with what ended them.
-    pub fn figures(&self) -> &Figures {
-        &self.figures
+    /// Returns what the run found and what it cost.
+    pub fn summary(&self) -> &RunSummary {
+        &self.summary
     }
 
     /// Returns the timeline of the history, so that other measurements need not index it again.
@@ -180,15 +179,15 @@ impl<'h> RunReport<'h> {
     /// Returns the verdict as JSON, without a trailing newline.
     pub fn json(&self) -> String {
         let json = serde_json::to_string_pretty(&VerdictFile {
-            result: self.outcome,
-            figures: &self.figures,
+            result: self.summary.result,
+            figures: &self.summary.figures,
             verdict: &self.verdict,
             changed_timers: &self.meta.header.changed_timers,
             log: matches!(self.verdict, AnyVerdict::Log(_)).then_some(LogFields {
                 time_limit_ms: self.meta.time_limit_ms,
                 loss_report: &self.losses,
-                records_at_risk: self.records_at_risk,
-                sites: &self.sites,
+                records_at_risk: self.summary.records_at_risk,
+                sites: &self.summary.sites,
             }),
         });
         // Verdicts always serialize. If that changes, scripts must not see a valid result.
@@ -315,11 +314,11 @@ impl<'h> RunReport<'h> {
             events: &self.events,
             verdict: &self.verdict,
             stalls: &self.stalls,
-            outcome: self.outcome,
-            figures: &self.figures,
+            outcome: self.summary.result,
+            figures: &self.summary.figures,
             meta: &self.meta,
             losses: &self.losses,
-            records_at_risk: self.records_at_risk,
+            records_at_risk: self.summary.records_at_risk,
             anomalies: context::anomalies(&self.verdict),
             findings: self.verdict.findings(),
         }
@@ -349,7 +348,7 @@ impl<'h> RunReport<'h> {
             .position(|section| section.title == findings::TITLE);
         let position = position.unwrap_or(sections.len());
         let shared = [
-            crate::sites::section(&self.sites, context.max_rows(SITE_ROWS_MAX)),
+            crate::sites::section(&self.summary.sites, context.max_rows(SITE_ROWS_MAX)),
             steps::section(context),
             storage::section(context),
             storage::clocks(context),

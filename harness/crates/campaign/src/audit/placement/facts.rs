@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_report::sites::{MappedNode, MappedSite, SiteRole};
-
-use crate::driver::record::Measurements;
+use plimsoll_run::FinishedRun;
 
 /// The placement of one Kafka cluster.
 pub(crate) struct SiteFacts {
@@ -27,7 +26,7 @@ pub(crate) struct SiteNode {
 
 impl SiteFacts {
     /// Returns `None` if there are no sites, or one site has a cluster of its own.
-    pub(crate) fn of(run: &Measurements) -> Option<Self> {
+    pub(crate) fn of(run: &FinishedRun) -> Option<Self> {
         let map = run.site_map.as_ref().filter(|map| map.mirror.is_none())?;
         let mut nodes: Vec<SiteNode> = Vec::new();
         for site in &map.sites {

@@ -3,6 +3,7 @@
 use plimsoll_checkers::{LostSite, SideAvailability, SiteWrites, Validity};
 use plimsoll_engine::system::{Site, Sites};
 use plimsoll_report::sites::{MappedNode, MappedSite, SiteMap, SiteRole};
+use plimsoll_run::FinishedRun;
 
 use super::controllers;
 use super::facts::{SiteFacts, SiteNode};
@@ -13,9 +14,8 @@ use crate::audit::change::Change::{
 use crate::audit::change::TRADE_OFF;
 use crate::audit::result::AuditResult;
 use crate::audit::run_key::RunKey;
-use crate::audit::summary::Status;
 use crate::audit::tests::{audit, manifest, recommendation, run};
-use crate::driver::record::{Measurements, RunEnd};
+use crate::driver::record::RunEnd;
 
 const TWO_SITES: &str = "a=n1+n2+c1+c2,b=n3+n4+c3";
 const WITH_TIEBREAKER: &str = "a=n1+n2+c1,b=n3+n4+c3,third=c2";
@@ -24,7 +24,7 @@ const TWO_LARGE_SITES: &str = "a=n1+n2+n3,b=n4+n5+n6";
 const THREE_SITES: &str = "a=n1+n2,b=n3+n4,c=n5+n6";
 
 /// Returns a valid run in `sites`, whose replicas were not observed.
-fn cluster(sites: &str, replication_factor: u16, min_insync: u16) -> Measurements {
+fn cluster(sites: &str, replication_factor: u16, min_insync: u16) -> FinishedRun {
     let (Ok(Sites::List(list)), RunEnd::Measured(mut run)) = (sites.parse::<Sites>(), run(|_| {}))
     else {
         panic!("invalid sites: {sites}");
@@ -65,12 +65,12 @@ fn compose_nodes(sites: &str) -> Vec<SiteNode> {
     nodes
 }
 
-fn replicas(run: &Measurements) -> Replicas {
+fn replicas(run: &FinishedRun) -> Replicas {
     Replicas::new(&run.facts, &SiteFacts::of(run).unwrap())
 }
 
 /// Edits `run` as a cluster with two equal sites of brokers would behave in `run`.
-fn simulate(key: &RunKey, run: &mut Measurements) {
+fn simulate(key: &RunKey, run: &mut FinishedRun) {
     let mut has_quorum = controllers::are_spread(&SiteFacts::of(run).unwrap().nodes);
     let facts = &mut run.facts;
     for change in &key.changes {
@@ -86,7 +86,7 @@ fn simulate(key: &RunKey, run: &mut Measurements) {
     let stops = match key.incident.as_str() {
         "rack-outage" => !has_replicas || !has_quorum,
         "link-cut" => {
-            run.detail.sites.sides = vec![SideAvailability {
+            run.sites.sides = vec![SideAvailability {
                 cut_site: "a".to_owned(),
                 sites: Vec::new(),
                 writes: None,
@@ -95,7 +95,7 @@ fn simulate(key: &RunKey, run: &mut Measurements) {
         }
         "site-destroyed" => {
             run.totals.lost_acked = Some(u64::from(factor.div_ceil(2) >= min_insync));
-            run.detail.sites.destroyed_sites = vec![LostSite {
+            run.sites.destroyed_sites = vec![LostSite {
                 site: "b".to_owned(),
                 writes: None,
             }];
@@ -107,11 +107,11 @@ fn simulate(key: &RunKey, run: &mut Measurements) {
         }
         _ => false,
     };
-    run.writes_stalled_ms = stops.then_some(78_000);
-    run.stalled_rack = stops.then(|| "a".to_owned());
+    run.scenario.writes_stalled_ms = stops.then_some(78_000);
+    run.scenario.stalled_rack = stops.then(|| "a".to_owned());
 }
 
-fn audit_of(cluster: &Measurements, incidents: &[&str]) -> AuditResult {
+fn audit_of(cluster: &FinishedRun, incidents: &[&str]) -> AuditResult {
     audit(&manifest(incidents), |key| {
         run(|run| {
             run.clone_from(cluster);
@@ -256,7 +256,7 @@ fn an_untested_site_gets_the_recommendation_on_controllers_only_if_they_are_the_
         let result = audit(&manifest(&["site-destroyed"]), |_| {
             run(|run| {
                 *run = cluster(sites, 4, 2);
-                run.valid = Validity::Unknown;
+                run.valid = Some(Validity::Unknown);
             })
         });
         let recommendation = result.incidents[0].recommendation.as_ref();
@@ -289,12 +289,12 @@ fn writes_are_said_to_continue_without_a_quorum_only_if_they_resumed() {
             run(|measured| {
                 *measured = cluster(TWO_SITES, 4, 2);
                 let site = "a".to_owned();
-                measured.detail.sites.down_sites = vec![LostSite { site, writes }];
+                measured.sites.down_sites = vec![LostSite { site, writes }];
             })
         });
         let summary = &result.incidents[0].summary;
         let reason = summary.reasons();
-        assert_eq!(summary.status, Status::Inconclusive);
+        assert_eq!(summary.valid, Some(Validity::Unknown));
         assert!(summary.untested_site.is_some() && reason.contains("no quorum without site a"));
         assert_eq!(
             reason.contains("writes continued"),

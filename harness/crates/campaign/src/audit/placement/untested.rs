@@ -2,9 +2,9 @@
 
 use plimsoll_checkers::{SiteMeasures, SiteWrites};
 use plimsoll_report::sites::SiteMap;
+use plimsoll_run::FinishedRun;
 
 use super::facts::most_replicas;
-use crate::driver::record::Measurements;
 
 /// Why a run without a failure does not show that the layout survives the loss of a site.
 #[derive(Clone, Debug, PartialEq)]
@@ -17,14 +17,14 @@ pub(crate) struct UntestedSite {
 
 impl UntestedSite {
     /// Returns `None` if `run` tested the loss of a site in full, or lost none.
-    pub(crate) fn of(run: &Measurements) -> Option<Self> {
+    pub(crate) fn of(run: &FinishedRun) -> Option<Self> {
         Self::spared(run).or_else(|| Self::lost_with_quorum(run))
     }
 
     /// Finds a site that can acknowledge records alone, in a run that destroyed another one.
-    fn spared(run: &Measurements) -> Option<Self> {
+    fn spared(run: &FinishedRun) -> Option<Self> {
         let map = run.site_map.as_ref()?;
-        let spared = spared_sites(map, &run.detail.sites);
+        let spared = spared_sites(map, &run.sites);
         let sites = map.sites.iter().filter(|site| spared.contains(&site.name));
         let site = sites.max_by_key(|site| most_replicas(site))?;
         let replicas = most_replicas(site);
@@ -40,9 +40,9 @@ impl UntestedSite {
     }
 
     /// Finds a site that the quorum needs, and that was down or cut off without a failure.
-    fn lost_with_quorum(run: &Measurements) -> Option<Self> {
+    fn lost_with_quorum(run: &FinishedRun) -> Option<Self> {
         let quorum_sites = run.site_map.as_ref()?.quorum_sites();
-        let sites = &run.detail.sites;
+        let sites = &run.sites;
         let down = sites
             .down_sites
             .iter()

@@ -4,14 +4,14 @@ use plimsoll_checkers::Recommendation;
 use plimsoll_checkers::mirror::Alarm;
 use plimsoll_report::text::join;
 
-use crate::audit::summary::Summary;
+use crate::audit::summary::IncidentSummary;
 use crate::audit::thresholds::FailureKind;
 
 const DEFAULT_RECOMMENDATION: &str =
     "The incident's report has the affected records. Compare their times with the mirror's log.";
 
 /// Returns the recommendation for a failed incident, unless its run had no mirror.
-pub(crate) fn for_mirror(summary: &Summary) -> Option<String> {
+pub(crate) fn for_mirror(summary: &IncidentSummary) -> Option<String> {
     let figures = summary.mirror.as_ref()?;
     let mut needed = Vec::new();
     if summary.has(FailureKind::Loss) && figures.tail > 0 {

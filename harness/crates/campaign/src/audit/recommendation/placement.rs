@@ -2,13 +2,12 @@
 //! the changes that fix it.
 
 use plimsoll_report::text::join;
-use plimsoll_run::ClusterFacts;
+use plimsoll_run::{ClusterFacts, FinishedRun};
 
 use crate::audit::change::Change;
 use crate::audit::placement::{Replicas, SiteFacts, SiteNode, controllers};
-use crate::audit::summary::Summary;
+use crate::audit::summary::IncidentSummary;
 use crate::audit::thresholds::FailureKind;
-use crate::driver::record::Measurements;
 
 /// A property of the placement that makes a site incident fail.
 #[derive(Clone, Copy)]
@@ -34,7 +33,7 @@ impl<'a> Placement<'a> {
     pub(crate) fn new(
         facts: &ClusterFacts,
         sites: &'a SiteFacts,
-        summary: &Summary,
+        summary: &IncidentSummary,
         has_site_stall: bool,
     ) -> Option<Self> {
         let nodes = sites.nodes.as_slice();
@@ -89,7 +88,7 @@ impl<'a> Placement<'a> {
 }
 
 /// Returns whether `changes` can make a site incident fail although the crash of one broker does not.
-pub(crate) fn is_affected(run: &Measurements, changes: &[Change]) -> bool {
+pub(crate) fn is_affected(run: &FinishedRun, changes: &[Change]) -> bool {
     let changes_replicas =
         |change: &Change| matches!(change, Change::ReplicationFactor(_) | Change::MinInsync(_));
     let has_large_site = |sites: SiteFacts| Replicas::new(&run.facts, &sites).can_share_a_site();

@@ -13,7 +13,7 @@ use crate::audit::catalog::{
 use crate::audit::change::{self, Change, REPLICAS};
 use crate::audit::placement::SiteFacts;
 use crate::audit::setup::speaks_kafka;
-use crate::audit::summary::Summary;
+use crate::audit::summary::IncidentSummary;
 use crate::audit::thresholds::{FailureKind, Thresholds};
 
 /// Kafka's default heartbeat interval is two seconds.
@@ -56,7 +56,7 @@ pub(crate) fn weak_settings(facts: &ClusterFacts, options: &Options) -> Vec<Chan
 /// The failure to fix.
 pub(crate) struct Problem<'a> {
     pub incident: &'a str,
-    pub summary: &'a Summary,
+    pub summary: &'a IncidentSummary,
     pub facts: &'a ClusterFacts,
     pub sites: Option<&'a SiteFacts>,
     pub options: &'a Options,

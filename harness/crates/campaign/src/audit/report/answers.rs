@@ -43,8 +43,7 @@ impl Report<'_> {
             return String::new();
         };
         // A run that passed has no cause to give, although it can exceed a limit.
-        let has_cause =
-            !incident.cause.is_empty() && incident.summary.result != Some(Outcome::Passed);
+        let has_cause = !incident.cause.is_empty() && incident.summary.result != Outcome::Passed;
         let cause = if has_cause {
             incident.cause.clone()
         } else {
@@ -73,7 +72,7 @@ impl Report<'_> {
         let tested = self.result.tested().filter(|incident| !incident.is_clean());
         let failing = self.result.failing();
         failing
-            .min_by_key(|incident| incident.summary.result.unwrap_or(Outcome::Passed))
+            .min_by_key(|incident| incident.summary.result)
             .or_else(|| tested.min_by_key(|incident| incident.summary.result))
     }
 

@@ -115,7 +115,9 @@ impl Report<'_> {
         match result.effect()? {
             Effect::Loss => {
                 let incidents = self.result.tested();
-                let lost: u64 = incidents.filter_map(|incident| incident.summary.lost).sum();
+                let lost: u64 = incidents
+                    .filter_map(|incident| incident.summary.totals.lost_acked)
+                    .sum();
                 (lost > 0).then(|| format!("lost {}", counted(lost, "input")))
             }
             effect @ (Effect::Anomaly | Effect::Reordering) => {

@@ -10,7 +10,6 @@ use plimsoll_report::{Effect, Outcome};
 
 use super::inputs::Report;
 use crate::audit::catalog::application::{LONG_OUTAGE, MALFORMED_INPUT};
-use crate::audit::summary::Status;
 
 const LEGEND: &str = "Write downtime is the time in which plimsoll's own inputs were not accepted, so it says nothing about the outputs. Read downtime is the time in which the application stopped committing, apart from short pauses. One that commits inputs and loses them has none.";
 const EVICTION: &str = "plimsoll removes a crashed or frozen consumer from its group at once. In production, its partitions would also wait for session.timeout.ms, which is 45 s in most clients.";
@@ -71,9 +70,7 @@ impl Report<'_> {
         };
         let has_survived = |name: &String| {
             let mut incidents = self.result.incidents.iter();
-            incidents.any(|incident| {
-                incident.name == *name && incident.summary.status == Status::Survived
-            })
+            incidents.any(|incident| incident.name == *name && incident.summary.is_valid())
         };
         let crashes = and_list(&early.crashed_in);
         let result = if early.crashed_in.is_empty() {
@@ -95,7 +92,7 @@ impl Report<'_> {
     fn permitted_duplicates(&self) -> Option<String> {
         let duplicates = Outcome::Permitted(Effect::Duplicates);
         let incidents = self.result.incidents.iter();
-        let affected = incidents.filter(|incident| incident.summary.result == Some(duplicates));
+        let affected = incidents.filter(|incident| incident.summary.result == duplicates);
         let names = Vec::from_iter(affected.map(|incident| &incident.name));
         if names.is_empty() || self.result.outcome() == duplicates {
             return None;

@@ -1,6 +1,6 @@
 //! The result of an audit on one screen: a row for each incident that needs attention, and then the verdict.
 
-use plimsoll_checkers::Coverage;
+use plimsoll_checkers::{Coverage, Validity};
 use plimsoll_report::document::{Block, Brief, Cell, Headline, Item, Table};
 use plimsoll_report::figures::{DowntimeFigure, Figures, Until};
 use plimsoll_report::numbers::counted;
@@ -11,7 +11,6 @@ use super::changes::{OVERRIDE_FILE, PROPERTIES_FILE};
 use super::inputs::Report;
 use super::table::{downtime, lost};
 use crate::audit::result::IncidentResult;
-use crate::audit::summary::Status;
 use crate::audit::thresholds::FailureKind;
 
 impl Report<'_> {
@@ -51,7 +50,10 @@ impl Report<'_> {
             let kinds = [figures.write_downtime, figures.read_downtime]
                 .map(|figure| figure.map(|figure| text_if(figure.is_open(), figure.to_string())));
             let own_row = is_notable(incident).then_some(&incident.name);
-            ((own_row, kinds, incident.summary.lost), incident)
+            (
+                (own_row, kinds, incident.summary.totals.lost_acked),
+                incident,
+            )
         });
         let mut rows = group(incidents);
         rows.sort_by_key(|(_, incidents)| incidents.len());
@@ -81,13 +83,12 @@ impl Report<'_> {
         for incident in &self.result.incidents {
             let summary = &incident.summary;
             let is_shown = summary.has_only(FailureKind::Loss) && incident.regression.is_none();
-            match summary.status {
-                Status::Inconclusive if summary.result != Some(Outcome::Incomplete) => {
+            match summary.valid {
+                Some(Validity::Unknown) if summary.result != Outcome::Incomplete => {
                     untested.push((summary.reasons(), &incident.name));
                 }
-                Status::NotApplicable
-                    if self.manifest.coverage(summary) == Coverage::NotApplicable
-                        && incident.regression.is_none() => {}
+                None if self.manifest.coverage(summary) == Coverage::NotApplicable
+                    && incident.regression.is_none() => {}
                 _ if is_shown => {}
                 _ => items.extend(self.reason_item(incident)),
             }
@@ -110,9 +111,9 @@ impl Report<'_> {
 
 fn is_notable(incident: &IncidentResult) -> bool {
     let summary = &incident.summary;
-    summary.status == Status::Failed
+    summary.is_invalid()
         || incident.fails_audit
-        || summary.lost > Some(0)
+        || summary.totals.lost_acked > Some(0)
         || matches!(
             summary.figures.read_downtime,
             Some(DowntimeFigure::Open(Until::Refresh { .. }))

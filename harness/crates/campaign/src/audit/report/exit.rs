@@ -84,7 +84,7 @@ impl Report<'_> {
     fn is_every_loss_on_purpose(&self) -> bool {
         let incidents = self.result.incidents.iter();
         let (on_purpose, others): (Vec<_>, Vec<_>) = incidents
-            .filter(|incident| incident.summary.lost > Some(0))
+            .filter(|incident| incident.summary.totals.lost_acked > Some(0))
             .partition(|incident| incident.summary.loses_on_purpose());
         !on_purpose.is_empty() && others.is_empty()
     }

@@ -13,7 +13,6 @@ use crate::audit::catalog::ONE_BROKER;
 use crate::audit::manifest::AuditManifest;
 use crate::audit::result::AuditResult;
 use crate::audit::setup;
-use crate::audit::summary::Status;
 use crate::audit::thresholds::FailureKind;
 
 /// The number of sentences in the headline itself. The others open its explanation.
@@ -74,9 +73,7 @@ impl Report<'_> {
             return self.no_loss();
         }
         let failing = result.failing().count();
-        let mut results = result
-            .failing()
-            .filter_map(|incident| incident.summary.result);
+        let mut results = result.failing().map(|incident| incident.summary.result);
         if failing == 0 || results.any(|outcome| outcome.effect().is_some()) {
             return String::new();
         }
@@ -94,7 +91,11 @@ impl Report<'_> {
         let tested = self.result.tested();
         let checked = tested.filter(|incident| !incident.tests_only_progress);
         let summaries = Vec::from_iter(checked.map(|incident| &incident.summary));
-        if summaries.is_empty() || summaries.iter().any(|summary| summary.lost != Some(0)) {
+        if summaries.is_empty()
+            || summaries
+                .iter()
+                .any(|summary| summary.totals.lost_acked != Some(0))
+        {
             return text_if(self.effects().is_empty(), "No incident had a finding.");
         }
         let (checked, tested) = (summaries.len(), self.result.tested().count());
@@ -113,9 +114,8 @@ impl Report<'_> {
     fn effects(&self) -> Vec<String> {
         let mut remaining = Vec::new();
         for incident in self.result.tested() {
-            if let Some(result) = incident.summary.result {
-                remaining.push((result, self.result.is_accepted_beside_failure(incident)));
-            }
+            let is_accepted = self.result.is_accepted_beside_failure(incident);
+            remaining.push((incident.summary.result, is_accepted));
         }
         let noun = if self.untested().is_empty() {
             "incident"
@@ -166,7 +166,7 @@ impl Report<'_> {
         !failing.is_empty()
             && failing.iter().all(|incident| {
                 let summary = &incident.summary;
-                summary.result == Some(Outcome::Passed) && !summary.has(FailureKind::Duplicates)
+                summary.result == Outcome::Passed && !summary.has(FailureKind::Duplicates)
             })
     }
 
@@ -242,7 +242,7 @@ impl Report<'_> {
     fn deliberate_gaps(&self) -> String {
         let mut names = Vec::new();
         for incident in &self.result.incidents {
-            if incident.summary.status == Status::Survived && incident.summary.has_gap() {
+            if incident.summary.is_valid() && incident.summary.has_gap() {
                 names.push(&incident.name);
             }
         }
@@ -268,7 +268,7 @@ pub(in crate::audit) fn limits_of_pass(manifest: &AuditManifest, result: &AuditR
     let filtered = text_if(result.filtered_inputs > 0, filtered);
     let mut runs = result.setup.iter();
     let at_risk = text_if(
-        runs.any(|run| run.detail.records_at_risk.is_some()),
+        runs.any(|run| run.records_at_risk.is_some()),
         "Writes do not wait for the followers, so a leader that crashes can lose records.",
     );
     let untested = format!(

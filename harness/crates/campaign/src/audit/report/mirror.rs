@@ -32,7 +32,7 @@ impl Report<'_> {
 
 fn sentences(incident: &IncidentResult) -> Vec<Item> {
     let summary = &incident.summary;
-    let duplicated = summary.duplicated.filter(|count| *count > 0);
+    let duplicated = summary.totals.duplicates.filter(|count| *count > 0);
     let duplicates =
         duplicated.map(|count| format!("the mirror duplicated {}", counted(count, "record")));
     let figures = summary.mirror.iter().flat_map(MirrorFigures::sentences);

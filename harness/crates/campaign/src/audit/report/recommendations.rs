@@ -9,7 +9,6 @@ use super::table::{Row, results_table};
 use crate::audit::change::{self, Change};
 use crate::audit::override_file::describe_volumes;
 use crate::audit::result::{IncidentResult, Recommendation};
-use crate::audit::summary::Status;
 use crate::audit::thresholds::FailureKind;
 use crate::driver::Medium;
 
@@ -117,7 +116,7 @@ impl Report<'_> {
         for (attempt, number) in recommendation.attempts.iter().zip(1..) {
             let summary = &attempt.summary;
             let is_fix = recommendation.verified && attempt.changes == recommendation.changes;
-            if summary.status == Status::Survived {
+            if summary.is_valid() {
                 rows.push(Row::new("after", summary));
             } else if is_fix {
                 rows.push(Row::new("after", summary));
@@ -141,7 +140,7 @@ impl Report<'_> {
         }
         if let Some(summary) = &recommendation.with_all_changes {
             rows.push(Row::new("with all changes", summary));
-            if summary.status != Status::Survived {
+            if !summary.is_valid() {
                 notes.push(format!(
                     "With all recommended changes: {}.",
                     summary.reasons()

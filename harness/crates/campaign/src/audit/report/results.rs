@@ -1,5 +1,6 @@
 //! The part of the report that lists the settings and the result of each incident.
 
+use plimsoll_checkers::Validity;
 use plimsoll_report::Outcome;
 use plimsoll_report::document::{self, Block, Fact, Item};
 use plimsoll_report::figures::{DowntimeFigure, LossFigure, Until};
@@ -12,7 +13,6 @@ use super::inputs::Report;
 use super::table::{Row, results_table};
 use crate::audit::cost::WAITS_FOR_LAG;
 use crate::audit::result::IncidentResult;
-use crate::audit::summary::Status;
 use crate::audit::thresholds::{Failure, FailureKind};
 use crate::driver::Medium;
 
@@ -51,12 +51,14 @@ impl Report<'_> {
     /// Returns the table of incidents and the reasons for their results.
     pub(super) fn results(&self, medium: Medium) -> Vec<Block> {
         let incidents = self.result.incidents.iter();
-        let rows = Vec::from_iter(incidents.map(|incident| Row {
+        let mut rows = Vec::from_iter(incidents.map(|incident| Row {
             name: incident.name.clone(),
             result: incident.label(),
             is_failure: incident.fails_audit,
             summary: &incident.summary,
         }));
+        // What the reader has to act on must be on the first screen.
+        rows.sort_by_key(|row| !row.is_failure);
         vec![
             results_table("incident", &rows, medium).into(),
             Block::List(self.reason_items()),
@@ -170,25 +172,25 @@ impl Report<'_> {
     pub(super) fn reason_item(&self, incident: &IncidentResult) -> Option<Item> {
         let summary = &incident.summary;
         // The table says that a run is missing, and there is no other reason.
-        if summary.runs == 0 && summary.result == Some(Outcome::Incomplete) {
+        if summary.runs == 0 && summary.result == Outcome::Incomplete {
             return None;
         }
-        let (status, mut text) = match summary.status {
-            Status::Survived => (
+        let (status, mut text) = match summary.valid {
+            Some(Validity::Valid) => (
                 document::Status::Invalid,
                 incident.regression.as_ref()?.message.clone(),
             ),
             // The findings have said why.
-            Status::Failed if self.is_explained(incident) => return None,
-            Status::Failed => match summary.result {
-                Some(Outcome::Permitted(_)) => (document::Status::Permitted, summary.reasons()),
+            Some(Validity::Invalid) if self.is_explained(incident) => return None,
+            Some(Validity::Invalid) => match summary.result {
+                Outcome::Permitted(_) => (document::Status::Permitted, summary.reasons()),
                 _ => (document::Status::Invalid, summary.reasons()),
             },
-            Status::NotApplicable => (
+            None => (
                 document::Status::Unknown,
                 format!("does not apply: {}", summary.reasons()),
             ),
-            Status::Inconclusive => (
+            Some(Validity::Unknown) => (
                 document::Status::Unknown,
                 format!("not tested: {}", summary.reasons()),
             ),
@@ -201,7 +203,7 @@ impl Report<'_> {
             );
         }
         if let Some(regression) = &incident.regression {
-            if regression.is_failure || summary.status == Status::Survived {
+            if regression.is_failure || summary.is_valid() {
                 text += ". This is a regression";
             } else {
                 text += &format!(". Regression: {}", regression.message);

@@ -10,7 +10,7 @@ use super::inputs::Report;
 use crate::audit::catalog::{SITE_DESTROYED, SITE_INCIDENTS};
 use crate::audit::placement::spared_sites;
 use crate::audit::result::IncidentResult;
-use crate::audit::summary::{Status, Summary};
+use crate::audit::summary::IncidentSummary;
 use crate::driver::Medium;
 
 /// The line breaks leave a terminal's width to the last column.
@@ -81,7 +81,7 @@ impl Report<'_> {
 }
 
 /// Keeps the survival of a small site's loss from reading as that of any site's.
-fn spared_sites_note(map: &SiteMap, destruction: &Summary) -> String {
+fn spared_sites_note(map: &SiteMap, destruction: &IncidentSummary) -> String {
     let sentences = spared_sites(map, &destruction.sites).into_iter().map(|site| {
         format!(
             "Site {site} has half or more of the controllers. It was not destroyed, because no election repairs that, so {SITE_DESTROYED} says nothing about its loss."
@@ -92,18 +92,18 @@ fn spared_sites_note(map: &SiteMap, destruction: &Summary) -> String {
 
 fn cells(incident: &IncidentResult, medium: Medium) -> Vec<Cell> {
     let IncidentResult { name, summary, .. } = incident;
-    let mut status = Cell::from(incident.label()).alert_if(summary.status == Status::Failed);
+    let mut status = Cell::from(incident.label()).alert_if(summary.is_invalid());
     if let Some(path) = &summary.evidence {
         status = status.link(path);
     }
-    let has_loss = summary.lost > Some(0);
+    let has_loss = summary.totals.lost_acked > Some(0);
     // A run that ended before its fault has lost nothing, but that is not the incident's result.
-    if !has_loss && matches!(summary.status, Status::NotApplicable | Status::Inconclusive) {
+    if !has_loss && !summary.is_conclusive() {
         return row![name, status];
     }
     let lost_time = summary
         .loss_figure()
-        .unwrap_or_else(|| match summary.lost_ms {
+        .unwrap_or_else(|| match summary.totals.lost_ms {
             None => NOT_MEASURED.to_owned(),
             Some(0) if !has_loss => "0 s".to_owned(),
             Some(ms) => after_ms(ms),
@@ -120,7 +120,7 @@ fn cells(incident: &IncidentResult, medium: Medium) -> Vec<Cell> {
     row![
         name,
         status,
-        Cell::from(measured(summary.lost)).alert_if(has_loss),
+        Cell::from(measured(summary.totals.lost_acked)).alert_if(has_loss),
         Cell::from(lost_time).alert_if(has_loss),
         resumed,
     ]

@@ -4,7 +4,7 @@ use plimsoll_report::document::{Cell, Table};
 use plimsoll_report::figures::DowntimeFigure;
 use plimsoll_report::numbers::count;
 
-use crate::audit::summary::{Status, Summary};
+use crate::audit::summary::IncidentSummary;
 use crate::driver::Medium;
 
 const NOT_MEASURED: &str = "-";
@@ -16,16 +16,16 @@ pub(super) struct Row<'a> {
     pub result: String,
     /// Whether the result is shown in red.
     pub is_failure: bool,
-    pub summary: &'a Summary,
+    pub summary: &'a IncidentSummary,
 }
 
 impl<'a> Row<'a> {
     /// Returns the row of an audit's runs, which its limits apply to.
-    pub(super) fn new(name: impl Into<String>, summary: &'a Summary) -> Self {
+    pub(super) fn new(name: impl Into<String>, summary: &'a IncidentSummary) -> Self {
         Self {
             name: name.into(),
             result: summary.audit_label(),
-            is_failure: summary.status == Status::Failed,
+            is_failure: summary.is_invalid(),
             summary,
         }
     }
@@ -34,13 +34,13 @@ impl<'a> Row<'a> {
 /// Returns a table with one row of measurements per summary, for runs that have no limits.
 pub(crate) fn summary_table<'a>(
     key: &str,
-    rows: impl Iterator<Item = (String, &'a Summary)>,
+    rows: impl Iterator<Item = (String, &'a IncidentSummary)>,
     medium: Medium,
 ) -> Table {
     let rows = rows.map(|(name, summary)| Row {
         name,
-        result: summary.result_words(),
-        is_failure: summary.status == Status::Failed,
+        result: summary.result.to_string(),
+        is_failure: summary.is_invalid(),
         summary,
     });
     results_table(key, &Vec::from_iter(rows), medium)
@@ -50,10 +50,10 @@ pub(crate) fn summary_table<'a>(
 pub(super) fn results_table(key: &str, rows: &[Row<'_>], medium: Medium) -> Table {
     let is_terminal = medium.is_terminal();
     let is_narrow = medium == Medium::NarrowTerminal;
-    let any_exceeds = |get: fn(&Summary) -> Option<u64>, number: u64| {
+    let any_exceeds = |get: fn(&IncidentSummary) -> Option<u64>, number: u64| {
         rows.iter().any(|row| get(row.summary) > Some(number))
     };
-    let has_duplicates = any_exceeds(|summary| summary.duplicated, 0);
+    let has_duplicates = any_exceeds(|summary| summary.totals.duplicates, 0);
     let has_reordering = any_exceeds(|summary| summary.reordered, 0);
     let has_repeats = any_exceeds(|summary| Some(summary.runs as u64), 1);
     // The line breaks and the columns that are left out give a terminal's width to the result.
@@ -88,7 +88,7 @@ fn cells(row: &Row<'_>, medium: Medium) -> Vec<Cell> {
         &row.name,
         Cell::from(&row.result).alert_if(row.is_failure),
         lost(summary),
-        number(summary.duplicated),
+        number(summary.totals.duplicates),
         number(summary.reordered),
         downtime(summary.figures.write_downtime),
         downtime(summary.figures.read_downtime),
@@ -97,7 +97,7 @@ fn cells(row: &Row<'_>, medium: Medium) -> Vec<Cell> {
     ]
 }
 
-fn evidence(summary: &Summary, medium: Medium) -> Cell {
+fn evidence(summary: &IncidentSummary, medium: Medium) -> Cell {
     let cell = summary.evidence.as_ref().map(|path| match medium {
         Medium::Html => Cell::from("report").link(path),
         _ => Cell::from(path),
@@ -105,13 +105,15 @@ fn evidence(summary: &Summary, medium: Medium) -> Cell {
     cell.unwrap_or_default()
 }
 
-pub(super) fn lost(summary: &Summary) -> Cell {
-    let missing = summary.missing.map(|missing| count(missing) + " missing");
-    let text = missing
-        .or_else(|| summary.loss_figure())
-        .or(summary.lost.map(count));
+pub(super) fn lost(summary: &IncidentSummary) -> Cell {
+    let missing = summary
+        .missing_unacknowledged
+        .map(|missing| count(missing) + " missing");
+    let text = (summary.loss_figure())
+        .or(missing)
+        .or(summary.totals.lost_acked.map(count));
     let cell = Cell::from(text.unwrap_or_else(|| NOT_MEASURED.to_owned()));
-    cell.alert_if(summary.lost.or(summary.missing) > Some(0))
+    cell.alert_if(summary.totals.lost_acked.or(summary.missing_unacknowledged) > Some(0))
 }
 
 pub(super) fn downtime(figure: Option<DowntimeFigure>) -> String {

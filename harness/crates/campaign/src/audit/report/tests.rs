@@ -123,8 +123,8 @@ fn an_audit_that_fails_by_downtime_does_not_count_an_accepted_outage() {
             run.totals.unavailable_ms = Some(6000);
             if key.incident == "site-destroyed" {
                 run.totals.unavailable_ms = Some(4000);
-                (run.facts.site_count, run.writes_stalled_ms) = (3, Some(10_000));
-                run.detail.sites.destroyed_sites = vec![LostSite {
+                (run.facts.site_count, run.scenario.writes_stalled_ms) = (3, Some(10_000));
+                run.sites.destroyed_sites = vec![LostSite {
                     site: "west".to_owned(),
                     writes: None,
                 }];
@@ -456,9 +456,9 @@ fn a_feature_level_is_a_command_and_not_a_block_of_comments() {
 /// Returns a run of an application that has one violation.
 fn violating(kind: CauseKind, anomaly: Anomaly) -> RunEnd {
     run(|run| {
-        run.valid = Validity::Invalid;
+        run.valid = Some(Validity::Invalid);
         run.totals.lost_acked = Some(u64::from(anomaly == Anomaly::LostInput));
-        run.detail.input_causes = vec![CauseSummary {
+        run.pipeline.input_causes = vec![CauseSummary {
             kind,
             anomaly,
             inputs: 1,
@@ -529,7 +529,7 @@ fn a_pass_says_whether_and_how_far_the_order_was_checked() {
         let mut manifest = manifest(&["shutdown"]);
         manifest.overrides = setup.parse().unwrap();
         let result = audit(&manifest, |_| {
-            run(|run| run.detail.spread_key_count = spread)
+            run(|run| run.pipeline.spread_key_count = spread)
         });
         let text = text(&manifest, &result);
         assert_contains(&text, expected);
@@ -542,7 +542,7 @@ fn an_application_is_told_of_its_exits_and_of_the_incidents_that_did_not_run() {
     let mut manifest = manifest(&["shutdown", "zombie"]);
     manifest.overrides = "app=shop".parse().unwrap();
     let result = audit(&manifest, |key| {
-        run(|run| run.detail.exit_count = (key.incident == "zombie").then_some(1))
+        run(|run| run.pipeline.exit_count = (key.incident == "zombie").then_some(1))
     });
     let text = text(&manifest, &result);
     assert_contains(&text, "exited by itself in zombie,");
@@ -569,7 +569,7 @@ fn an_incident_has_the_result_of_its_worst_run_and_repeats_that_one() {
             },
             run_dir: Some(format!("runs/{number}")),
             wall_ms: 0,
-            outcome: run(|run| (run.valid, run.totals.lost_acked) = (valid, Some(1))),
+            outcome: run(|run| (run.valid, run.totals.lost_acked) = (Some(valid), Some(1))),
         });
     let records = Vec::from_iter(records);
     let result = evaluate(&manifest, None, &records);
@@ -593,7 +593,7 @@ fn a_loss_in_an_inconclusive_run_is_not_called_an_outage() {
     let mut manifest = manifest(&["power-outage"]);
     manifest.reruns = false;
     let result = audit(&manifest, |_| {
-        run(|run| (run.valid, run.totals.lost_acked) = (Validity::Unknown, Some(1)))
+        run(|run| (run.valid, run.totals.lost_acked) = (Some(Validity::Unknown), Some(1)))
     });
     assert_eq!(labels(&result), ["inconclusive; over the limit"]);
     assert_eq!(
@@ -634,7 +634,7 @@ fn an_incident_that_checked_no_outputs_is_counted_apart_whatever_its_name() {
         let result = audit(&manifest, |key| {
             run(|run| {
                 if key.incident == "full-backlog" && !is_awaited {
-                    run.detail.backlog_count = Some(500);
+                    run.pipeline.backlog_count = Some(500);
                     run.totals.lost_acked = None;
                 }
             })
@@ -673,7 +673,7 @@ fn a_gap_that_the_harness_caused_is_not_blamed_on_the_mirror() {
     let result = audit(&manifest, |_| {
         run(|run| {
             run.totals.lost_acked = Some(40);
-            run.detail.mirror = Some(MirrorFigures {
+            run.mirror = Some(MirrorFigures {
                 gap: Some(GapFigures {
                     deleted: 40,
                     skipped: 0,

@@ -1,32 +1,33 @@
 //! A bar chart of each scheme's availability and anomalies, grouped by CAP class.
 
 use maud::{Markup, html};
-use plimsoll_checkers::Validity;
 use plimsoll_report::document::{Cell, Status};
 use plimsoll_report::numbers::{counted, duration_ms, share};
 
 use super::terms::CLASSES;
 use crate::cap::classification::CapClass;
 use crate::cap::description::percent;
-use crate::cap::figures::{Figures, PartitionFigures, Share};
+use crate::cap::figures::{Behavior, PartitionFigures, Share};
 
 /// A shorter bar has its label next to it.
 const MIN_SHARE_FOR_INNER_LABEL: f64 = 0.5;
 
 /// Returns the fraction of reads that were stale.
-fn stale_rate(figures: &Figures) -> f64 {
+fn stale_rate(figures: &Behavior) -> f64 {
     figures.stale_reads as f64 / figures.reads.max(1) as f64
 }
 
 /// Returns the fraction of acknowledged writes that are known to be lost.
-fn loss_rate(figures: &Figures) -> f64 {
+fn loss_rate(figures: &Behavior) -> f64 {
     figures
-        .lost
-        .map_or(0.0, |lost| lost as f64 / figures.acknowledged.max(1) as f64)
+        .run
+        .totals
+        .lost_acked
+        .map_or(0.0, |lost| lost as f64 / figures.acked().max(1) as f64)
 }
 
 /// Draws one row per scheme, with reads above writes.
-pub(crate) fn figure(rows: &[(Cell, &Figures)]) -> Markup {
+pub(crate) fn figure(rows: &[(Cell, &Behavior)]) -> Markup {
     let rates = rows
         .iter()
         .flat_map(|(_, figures)| [stale_rate(figures), loss_rate(figures)]);
@@ -63,7 +64,7 @@ pub(crate) fn figure(rows: &[(Cell, &Figures)]) -> Markup {
 }
 
 /// Orders schemes by minority-side availability, in steps of 25%, and then by anomaly rate.
-fn sort_key(figures: &Figures) -> f64 {
+fn sort_key(figures: &Behavior) -> f64 {
     let sides = [
         figures.leader_alone.minority,
         figures.follower_alone.minority,
@@ -76,12 +77,12 @@ fn sort_key(figures: &Figures) -> f64 {
     (availability * 4.0).round() + loss_rate(figures) + stale_rate(figures)
 }
 
-fn row(name: &Cell, figures: &Figures, max_rate: f64) -> Markup {
+fn row(name: &Cell, figures: &Behavior, max_rate: f64) -> Markup {
     html! {
         li.scheme {
             div.name {
                 b { (name) }
-                @if figures.valid == Validity::Invalid {
+                @if figures.run.is_invalid() {
                     small.alert { (Status::Invalid) " violated its guarantees" }
                 }
             }
@@ -117,7 +118,7 @@ fn bar(availability: Share) -> Markup {
     }
 }
 
-fn anomalies(figures: &Figures, max_rate: f64) -> Markup {
+fn anomalies(figures: &Behavior, max_rate: f64) -> Markup {
     let bar = |rate: f64| html! { i style=(format!("--v:{:.3}", rate / max_rate)) {} };
     html! {
         div.anomalies {
@@ -127,11 +128,11 @@ fn anomalies(figures: &Figures, max_rate: f64) -> Markup {
                     @if let Some(ms) = figures.stale_ms_max { ", by up to " (duration_ms(ms as f64)) }
                 }
             }
-            @match figures.lost {
+            @match figures.run.totals.lost_acked {
                 None => { span { "loss not measured" } }
                 Some(0) => { span { "none lost" } }
                 Some(lost) => {
-                    span.alert { (bar(loss_rate(figures))) (share(lost, figures.acknowledged)) " lost" }
+                    span.alert { (bar(loss_rate(figures))) (share(lost, figures.acked())) " lost" }
                 }
             }
             @if figures.sibling_keys > 0 {

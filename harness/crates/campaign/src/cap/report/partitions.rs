@@ -10,7 +10,7 @@ use plimsoll_report::{ChangedTimers, row};
 use super::format::read_write;
 use super::{bars, terms};
 use crate::cap::classification::CapClass;
-use crate::cap::figures::Figures;
+use crate::cap::figures::Behavior;
 use crate::cap::rows::wrappable;
 use crate::cap::run::RowResult;
 
@@ -81,7 +81,7 @@ fn name(result: &RowResult, dir: &Path) -> Cell {
 
 /// Counts the schemes in each class. Returns a sentence about the first two classes that have any, and
 /// sentences about the others.
-fn class_counts(rows: &[(Cell, &Figures)]) -> (String, String) {
+fn class_counts(rows: &[(Cell, &Behavior)]) -> (String, String) {
     if rows.is_empty() {
         return ("No scheme could be run.".to_owned(), String::new());
     }
@@ -120,7 +120,7 @@ fn class_counts(rows: &[(Cell, &Figures)]) -> (String, String) {
     (first.join(", and ") + ".", join(others, " "))
 }
 
-fn availability(rows: &[(Cell, &Figures)]) -> Section {
+fn availability(rows: &[(Cell, &Behavior)]) -> Section {
     let header = [
         "scheme",
         "class",
@@ -159,7 +159,7 @@ fn availability(rows: &[(Cell, &Figures)]) -> Section {
     )
 }
 
-fn anomalies(rows: &[(Cell, &Figures)]) -> Section {
+fn anomalies(rows: &[(Cell, &Behavior)]) -> Section {
     let header = [
         "scheme",
         "stale reads",
@@ -177,7 +177,8 @@ fn anomalies(rows: &[(Cell, &Figures)]) -> Section {
         table.push(row![
             name.clone(),
             count(figures.stale_reads),
-            Cell::from(measured(figures.lost)).alert_if(figures.lost > Some(0)),
+            Cell::from(measured(figures.run.totals.lost_acked))
+                .alert_if(figures.run.totals.lost_acked > Some(0)),
             count(figures.sibling_keys),
             converged,
         ]);
@@ -200,11 +201,11 @@ fn consistency(results: &[RowResult], dir: &Path) -> Section {
         let Ok(figures) = &result.figures else {
             continue;
         };
-        let is_forbidden = result.result.status() == Status::Invalid;
+        let is_forbidden = result.summary().result.status() == Status::Invalid;
         table.push(row![
             name(result, dir),
             figures.consistency(),
-            Cell::from(result.result.to_string()).alert_if(is_forbidden),
+            Cell::from(result.summary().result.to_string()).alert_if(is_forbidden),
             read_write([figures.read_ms, figures.write_ms], 1),
         ]);
     }

@@ -3,7 +3,7 @@
 use plimsoll_report::document::{Block, Fact, Section};
 
 use crate::cap::classification::CapClass;
-use crate::cap::figures::Figures;
+use crate::cap::figures::Behavior;
 use crate::cap::rows::{Row, wrappable};
 
 /// The classes, from the most consistent to the most available.
@@ -17,7 +17,7 @@ pub(super) const CLASSES: [CapClass; 7] = [
     CapClass::Unknown,
 ];
 
-/// The parts of a [level](Figures::level), the strongest first.
+/// The parts of a [level](Behavior::level), the strongest first.
 const GUARANTEES: [(&str, &str); 7] = [
     (
         "linearizable",
@@ -57,7 +57,7 @@ pub(crate) fn schemes<'a>(rows: impl IntoIterator<Item = &'a Row>) -> Section {
 }
 
 /// Defines the classes that one of `runs` has.
-pub(super) fn classes(runs: &[&Figures]) -> Block {
+pub(super) fn classes(runs: &[&Behavior]) -> Block {
     let occurs = |class: &CapClass| runs.iter().any(|run| CapClass::classify(run) == *class);
     let present = CLASSES.into_iter().filter(occurs);
     Block::Facts(
@@ -68,7 +68,7 @@ pub(super) fn classes(runs: &[&Figures]) -> Block {
 }
 
 /// Defines the guarantees that held in one of `runs`.
-pub(super) fn guarantees(runs: &[&Figures]) -> Block {
+pub(super) fn guarantees(runs: &[&Behavior]) -> Block {
     let held = |name: &str| {
         runs.iter()
             .any(|run| run.level.split('+').any(|part| part == name))

@@ -1,15 +1,15 @@
 use std::path::Path;
 
-use plimsoll_report::{Outcome, Screen, render};
+use plimsoll_report::{Screen, render};
 
 use super::{latency, partitions};
-use crate::cap::classification::tests::figures;
-use crate::cap::figures::Figures;
+use crate::cap::classification::tests::{figures, losing};
+use crate::cap::figures::Behavior;
 use crate::cap::latency::{Curve, Latency};
 use crate::cap::rows::{Row, rows};
 use crate::cap::run::RowResult;
 
-fn completed(label: &str, figures: Figures) -> RowResult {
+fn completed(label: &str, figures: Behavior) -> RowResult {
     RowResult {
         row: Row {
             label: label.into(),
@@ -18,7 +18,6 @@ fn completed(label: &str, figures: Figures) -> RowResult {
         },
         figures: Ok(figures),
         run: Some("one".into()),
-        result: Outcome::Passed,
         system: String::new(),
     }
 }
@@ -26,8 +25,7 @@ fn completed(label: &str, figures: Figures) -> RowResult {
 fn failed(reason: &str) -> RowResult {
     RowResult {
         figures: Err(reason.into()),
-        result: Outcome::HarnessFailed,
-        ..completed("zookeeper", Figures::default())
+        ..completed("zookeeper", Behavior::default())
     }
 }
 
@@ -59,9 +57,9 @@ fn assert_in_order(mut text: &str, parts: &[&str]) {
 
 #[test]
 fn summarizes_and_groups_schemes_by_class() {
-    let lossy = Figures {
+    let lossy = Behavior {
         stale_reads: 150,
-        lost: Some(40),
+        run: losing(40),
         ..figures(1.0, 1.0)
     };
     let html = page(&[
@@ -91,7 +89,7 @@ fn summarizes_and_groups_schemes_by_class() {
 
 #[test]
 fn a_terminal_gets_the_definitions_of_what_the_tables_name() {
-    let run = Figures {
+    let run = Behavior {
         level: "monotonic-reads+read-your-writes".into(),
         ..figures(0.0, 1.0)
     };
@@ -127,7 +125,7 @@ fn links_only_to_existing_reports() {
 
 #[test]
 fn unmeasured_values_are_not_plotted() {
-    let html = page(&[completed("idle", Figures::default())]);
+    let html = page(&[completed("idle", Behavior::default())]);
     assert_eq!(html.matches("no data</b>").count(), 8);
     assert!(html.contains("loss not measured") && !html.contains("NaN"));
     let html = render::html(&latency::document(&[curve("idle", None)]));
@@ -153,9 +151,9 @@ fn explains_why_no_scheme_ran() {
 #[test]
 fn escapes_untrusted_text() {
     const HOSTILE: &str = "<img src=x onerror=y>\"'\u{202e}\u{1b}[2J";
-    let figures = Figures {
+    let figures = Behavior {
         level: HOSTILE.into(),
-        ..Figures::default()
+        ..Behavior::default()
     };
     for html in [
         page(&[completed(HOSTILE, figures), failed(HOSTILE)]),

@@ -18,7 +18,7 @@ use super::signature::{accompanies, damage};
 use super::{FindingGroup, Standing};
 use crate::soak::evidence::{Identity, Known, Triage};
 use crate::soak::losses::LossTally;
-use crate::soak::record::{Record, RunStatus};
+use crate::soak::record::Record;
 
 /// After this many runs of a finding, further ones are only counted.
 const REPORTED_RUNS_MAX: u64 = 3;
@@ -195,7 +195,7 @@ impl FindingGroup {
             needs.clear();
         }
         let mut losses = LossTally::default();
-        if let Some(loss) = &first.loss {
+        if let Some(loss) = &first.permitted_loss {
             losses.add(loss);
         }
         let name = match first.known.get(signature) {
@@ -210,7 +210,7 @@ impl FindingGroup {
                 needs,
             },
             runs: 1,
-            inconclusive_runs: u64::from(first.status == RunStatus::Unknown),
+            inconclusive_runs: u64::from(first.is_inconclusive()),
             losses,
             first_seen_ms: first.at_ms,
             last_seen_ms: first.at_ms,
@@ -300,7 +300,7 @@ impl FindingGroup {
         let is_unaffected = self.is_recognized()
             && run.system != self.first.system
             && !run.recognized.contains_key(signature);
-        let is_more_serious = run.status.is_violation() && !self.is_violation();
+        let is_more_serious = run.is_invalid() && !self.is_violation();
         !is_unaffected && !is_more_serious && self.identity.explains(signature, faults)
     }
 

@@ -5,7 +5,7 @@ use plimsoll_report::Effect;
 use super::signature::{anomaly, separate_bugs, share_specific_cause};
 use crate::soak::evidence::{Identity, Known};
 use crate::soak::manifest::SoakManifest;
-use crate::soak::record::{Record, RunStatus};
+use crate::soak::record::Record;
 
 impl Record {
     /// Notes what the soak of `manifest` knows of each signature. The run is known if each of its bugs is.
@@ -20,9 +20,7 @@ impl Record {
         }
         let bugs = self.bugs();
         let are_known = !bugs.is_empty() && bugs.iter().all(|bug| self.known.contains_key(*bug));
-        if self.status == RunStatus::Invalid && are_known {
-            self.status = RunStatus::Known;
-        }
+        self.is_known = self.is_invalid() && are_known;
     }
 
     fn why_known(&self, signature: &str, manifest: &SoakManifest) -> Option<Known> {

@@ -41,7 +41,7 @@ use self::track_record::KnownBug;
 pub use self::triage::TriageJob;
 use super::evidence::{HitRate, Identity, Known, Triage};
 use super::losses::LossTally;
-use super::record::{Record, RunStatus};
+use super::record::Record;
 
 /// What a finding means for the result of its soak. The most serious comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
@@ -106,7 +106,7 @@ impl FindingGroup {
         if self.is_violation() && self.first.bugs().len() > 1 {
             return Outcome::Forbidden(Effect::of(signature::anomaly(&self.signature)));
         }
-        self.first.outcome()
+        self.first.result
     }
 
     pub fn standing(&self) -> Standing {
@@ -138,7 +138,7 @@ impl FindingGroup {
     /// has starved. A tiny run's broker never fails, so a scenario that stalls twice leaves only its faults.
     /// Without any fault, the settings may be ones with which no client can work.
     pub fn is_repeated_client_stall(&self) -> bool {
-        let is_stall = self.first.status == RunStatus::Unknown && self.suspects_client();
+        let is_stall = self.first.is_inconclusive() && self.suspects_client();
         let follows_fault = signature::anomaly(&self.signature) != Anomaly::NoProgress;
         let has_recurred = self.hits() > 0 || self.has_confirmed_part || self.is_confirmed_earlier;
         is_stall && self.is_tiny() && follows_fault && has_recurred
@@ -237,7 +237,7 @@ impl FindingGroup {
     }
 
     fn is_violation(&self) -> bool {
-        self.first.status.is_violation()
+        self.first.is_invalid()
     }
 
     fn is_tiny(&self) -> bool {
@@ -270,8 +270,7 @@ impl FindingGroup {
     /// without fsync risks that by design, so it is not worth minutes of shrinking.
     fn is_by_design(&self) -> bool {
         let situations = &self.first.situations;
-        self.first.status == RunStatus::PermittedLoss
-            && situations.contains(&Situation::SeveralNodesLostData)
+        self.first.has_permitted_loss() && situations.contains(&Situation::SeveralNodesLostData)
     }
 
     pub fn known_bug(&self) -> Option<&'static KnownBug> {
@@ -308,8 +307,8 @@ impl FindingGroup {
             .find(|sentence| sentence.starts_with(&prefix));
         about_anomaly
             .or(sentences.first())
-            .unwrap_or(&self.first.finding)
-            .clone()
+            .map_or(self.first.problem(), String::as_str)
+            .to_owned()
     }
 
     /// Says in a few words what each replay showed. It is empty if there was none.

@@ -109,7 +109,7 @@ impl Page<'_> {
             href: "../summary.html".to_owned(),
         });
         // A run without a violation lists what its settings permit instead.
-        let first_run = if finding.first.status.is_violation() {
+        let first_run = if finding.first.is_invalid() {
             "Violations in the first run"
         } else {
             "Anomalies in the first run"
@@ -463,7 +463,10 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
     let evidence: Evidence = serde_json::from_value(evidence).unwrap();
     let mut findings = FindingGroups::default();
     findings.add(&Record {
-        result: Some(Outcome::Forbidden(Effect::Anomaly)),
+        summary: plimsoll_report::RunSummary {
+            result: Outcome::Forbidden(Effect::Anomaly),
+            ..crate::soak::record::tests::Ending::Invalid.summary()
+        },
         signatures: vec![CRASH.to_owned()],
         injected: plimsoll_run::InjectedFaults {
             classes: ["Fetch error".to_owned()].into(),
@@ -513,7 +516,8 @@ fn a_miss_without_faults_is_reported_only_if_a_run_with_them_hit() {
 #[cfg(test)]
 #[test]
 fn the_page_of_a_permitted_loss_has_the_decision_and_no_violations() {
-    use crate::soak::record::{Record, RunStatus};
+    use crate::soak::record::Record;
+    use crate::soak::record::tests::Ending;
 
     let evidence = Evidence {
         sentences: vec!["lost-write: Record 32 is missing.".to_owned()],
@@ -524,7 +528,7 @@ fn the_page_of_a_permitted_loss_has_the_decision_and_no_violations() {
     };
     let mut findings = FindingGroups::default();
     findings.add(&Record {
-        status: RunStatus::PermittedLoss,
+        summary: Ending::PermittedLoss.summary(),
         signatures: vec!["permitted-loss-one-node.log.power-loss".to_owned()],
         evidence: Some(evidence.clone()),
         ..Record::default()

@@ -74,13 +74,13 @@ fn repeat(
         let mut signatures = record.signatures.iter();
         if signatures.any(|signature| is_same_bug(signature, &triage.signature)) {
             return ReplayResult::Hit { runs: runs + 1 };
-        } else if record.status.is_conclusive() {
+        } else if record.is_conclusive() {
             runs += 1;
             others.extend(record.signatures);
-        } else if record.status.has_verdict() {
-            obstacle = format!("the run was inconclusive: {}", record.finding);
+        } else if record.has_verdict() {
+            obstacle = format!("the run was inconclusive: {}", record.problem());
         } else {
-            obstacle = format!("it could not run: {}", record.finding);
+            obstacle = format!("it could not run: {}", record.problem());
             break;
         }
     }
@@ -96,23 +96,23 @@ fn repeat(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::soak::record::RunStatus::{self, *};
+    use crate::soak::record::tests::Ending::{self, *};
     use plimsoll_systems::SystemChoice;
 
     const FOUND: &str = "lost-write.log.never-sent.sarama";
     const OTHER: &str = "lost-write.log.reused-sequence.sarama";
 
-    fn result(runs: &[(RunStatus, &str)]) -> ReplayResult {
+    fn result(runs: &[(Ending, &str)]) -> ReplayResult {
         let triage = Triage {
             signature: FOUND.to_owned(),
             hits: 1,
             ..Triage::default()
         };
         repeat(&triage, &|| !runs.is_empty(), |seed| {
-            let (status, signature) = runs[seed as usize];
+            let (ending, signature) = runs[seed as usize];
             Record {
-                status,
-                signatures: Vec::from_iter((status == Invalid).then(|| signature.to_owned())),
+                summary: ending.summary(),
+                signatures: Vec::from_iter((ending == Invalid).then(|| signature.to_owned())),
                 ..Record::default()
             }
         })
@@ -145,7 +145,7 @@ mod tests {
             ..Triage::default()
         };
         let result = repeat(&triage, &|| true, |_| Record {
-            status: Valid,
+            summary: Valid.summary(),
             ..Record::default()
         });
         assert!(matches!(result, ReplayResult::Missed { runs: 1, .. }));

@@ -6,13 +6,13 @@ use plimsoll_checkers::history::events::Stall;
 use plimsoll_checkers::{
     Anomaly, CauseKind, Component, Finding, LossCause, Permitted, StoredVerdict,
 };
-use plimsoll_run::{Finished, Situation};
+use plimsoll_run::{FinishedRun, Situation};
 use plimsoll_spec::options::{Acks, Options};
 use plimsoll_systems::client_library::Library;
 
 use super::signature::{NO_RECOVERY, OTHER_LIBRARY, Signature, needs_strict};
 use super::track_record::{KnownBug, Software};
-use crate::soak::record::{Record, RunStatus};
+use crate::soak::record::Record;
 
 /// The anomalies that cause others, in the order in which one names a run's finding.
 const CAUSES: [Anomaly; 9] = [
@@ -58,7 +58,7 @@ pub struct SignatureInputs {
 
 impl SignatureInputs {
     pub fn new(
-        run: &Finished,
+        run: &FinishedRun,
         verdict: &StoredVerdict,
         causes: Vec<LossCause>,
         options: &Options,
@@ -78,7 +78,7 @@ impl SignatureInputs {
             library.map(|(client, version)| (Software::Client(client), version.to_owned()));
         let violations = run.examples.iter().map(|example| example.violation.clone());
         Self {
-            unrecovered: run.scenario.as_ref().and_then(|scenario| scenario.stall),
+            unrecovered: run.scenario.stall,
             is_durable: run.facts.acks_all && !run.facts.unclean_elections,
             stall: NO_RECOVERY
                 .into_iter()
@@ -112,7 +112,7 @@ impl SignatureInputs {
     pub fn apply_to(&self, record: &mut Record) -> BTreeMap<String, usize> {
         record.suspects_overload = self.is_stall_of_unstable_cluster(record);
         record.fails_only_strict =
-            record.status == RunStatus::Invalid && Finding::fail_only_strict(&self.violations);
+            record.has_new_violation() && Finding::fail_only_strict(&self.violations);
         let mut positions = BTreeMap::new();
         for RunSignature {
             signature,
@@ -141,9 +141,9 @@ impl SignatureInputs {
     /// CPU loses its session in this way, so the stall is no evidence against the system.
     fn is_stall_of_unstable_cluster(&self, record: &Record) -> bool {
         let reached = |situation| record.situations.contains(&situation);
-        record.status == RunStatus::Unknown
+        record.is_inconclusive()
             && (self.stall.is_some() || self.unrecovered.is_some())
-            && record.faults == Some(0)
+            && record.totals.faults == Some(0)
             && (reached(Situation::Failover) || reached(Situation::NoInSyncReplica))
     }
 
@@ -170,12 +170,11 @@ impl SignatureInputs {
 
     /// Returns the signatures of the run's findings, the most serious first.
     fn signatures(&self, record: &Record) -> Vec<RunSignature> {
-        let mut signatures = if record.status == RunStatus::Invalid {
+        let mut signatures = if record.has_new_violation() {
             self.of_violations(record)
         } else if let Some(signature) = self.of_permitted_loss(record) {
             vec![signature]
-        } else if record.status == RunStatus::Unknown && !self.is_stall_of_unstable_cluster(record)
-        {
+        } else if record.is_inconclusive() && !self.is_stall_of_unstable_cluster(record) {
             self.of_stall(record)
         } else {
             Vec::new()
@@ -222,8 +221,8 @@ impl SignatureInputs {
     }
 
     fn of_permitted_loss(&self, record: &Record) -> Option<RunSignature> {
-        let has_permitted_loss = record.status == RunStatus::PermittedLoss
-            || (self.unrecovered.is_some() && record.lost_acked > Some(0));
+        let has_permitted_loss = record.has_permitted_loss()
+            || (self.unrecovered.is_some() && record.totals.lost_acked > Some(0));
         self.of_storage_loss(record).filter(|_| has_permitted_loss)
     }
 
@@ -265,7 +264,7 @@ impl SignatureInputs {
             vec![self.of_cluster(record, Anomaly::NotRecovered, None)]
         };
         // Without a fault, there was nothing to recover from.
-        if record.faults == Some(0) {
+        if record.totals.faults == Some(0) {
             for stall in &mut stalls {
                 stall.signature.anomaly = Anomaly::NoProgress;
             }
@@ -323,6 +322,7 @@ mod tests {
     use plimsoll_spec::options::Overrides;
 
     use super::*;
+    use crate::soak::record::tests::Ending;
 
     fn names(inputs: &SignatureInputs, record: &Record) -> Vec<String> {
         let signatures = inputs.signatures(record);
@@ -360,7 +360,7 @@ mod tests {
         ];
         let options = "client=sarama".parse::<Overrides>().unwrap().options();
         let record = Record {
-            status: RunStatus::Invalid,
+            summary: Ending::Invalid.summary(),
             workload: "log".into(),
             situations: [Situation::PowerLoss].into(),
             ..Record::default()
@@ -393,9 +393,8 @@ mod tests {
             (0, Stall::Consumers, "no-progress.txn.unclassified.sarama"),
         ] {
             let record = Record {
-                status: RunStatus::Unknown,
+                summary: Ending::Unknown.with(|totals| totals.faults = Some(faults)),
                 workload: "txn".into(),
-                faults: Some(faults),
                 ..Record::default()
             };
             let mut inputs = SignatureInputs {
@@ -430,9 +429,8 @@ mod tests {
             (1, NoInSyncReplica, "not-recovered.log.unclassified"),
         ] {
             let mut record = Record {
-                status: RunStatus::Unknown,
+                summary: Ending::Unknown.with(|totals| totals.faults = Some(faults)),
                 workload: "log".into(),
-                faults: Some(faults),
                 situations: [situation].into(),
                 ..Record::default()
             };
@@ -446,9 +444,8 @@ mod tests {
     fn a_stalled_producer_names_its_library() {
         let options = "client=sarama".parse::<Overrides>().unwrap().options();
         let record = Record {
-            status: RunStatus::Unknown,
+            summary: Ending::Unknown.with(|totals| totals.faults = Some(1)),
             workload: "log".into(),
-            faults: Some(1),
             ..Record::default()
         };
         let stall = violation(Anomaly::StalledProducer, Component::Unknown, None);
@@ -464,7 +461,7 @@ mod tests {
     fn a_fatal_error_is_a_finding_only_if_the_checker_explains_it() {
         let options = "client=sarama".parse::<Overrides>().unwrap().options();
         let record = Record {
-            status: RunStatus::Unknown,
+            summary: Ending::Unknown.summary(),
             workload: "log".into(),
             ..Record::default()
         };
@@ -481,7 +478,7 @@ mod tests {
     fn a_storage_fault_that_did_not_cause_the_loss_makes_no_finding() {
         use plimsoll_checkers::CauseKind;
         let record = Record {
-            status: RunStatus::PermittedLoss,
+            summary: Ending::PermittedLoss.summary(),
             situations: [Situation::PowerLoss, Situation::ForcedElection].into(),
             ..Record::default()
         };
@@ -533,7 +530,7 @@ mod tests {
             let bug = violation(Anomaly::Custom("zero"), Component::Broker, None);
             let record_of = |violations| {
                 let mut record = Record {
-                    status: RunStatus::Invalid,
+                    summary: Ending::Invalid.summary(),
                     workload: "log".into(),
                     situations: [Situation::PowerLoss, situation].into(),
                     ..Record::default()
@@ -558,7 +555,7 @@ mod tests {
     fn a_loss_of_unknown_cause_can_fail_only_because_of_strict() {
         let loss = violation(Anomaly::LostWrite, Component::Unknown, None).due_to_strict_if(true);
         let mut record = Record {
-            status: RunStatus::Invalid,
+            summary: Ending::Invalid.summary(),
             ..Record::default()
         };
         SignatureInputs::from_simulation(&Options::default(), Vec::new(), vec![loss])
@@ -584,7 +581,7 @@ mod tests {
             ("unclean-elections", &[PowerLoss], ""),
         ] {
             let record = Record {
-                status: RunStatus::PermittedLoss,
+                summary: Ending::PermittedLoss.summary(),
                 workload: "log".into(),
                 situations: situations.iter().copied().collect(),
                 ..Record::default()

@@ -11,6 +11,7 @@ use crate::soak::evidence::{Evidence, Hit};
 use crate::soak::manifest::tests::manifest;
 use crate::soak::manifest::{SoakManifest, Source};
 use crate::soak::plan::{Plan, ScenarioPart};
+use crate::soak::record::tests::Ending;
 use crate::soak::record::tests::ended;
 
 const LOST: &str = "lost-write.log.unclassified.sarama";
@@ -30,7 +31,7 @@ fn run(signatures: &[&str]) -> Record {
     Record {
         signatures: signatures.iter().map(ToString::to_string).collect(),
         evidence: Some(Evidence::default()),
-        ..ended(RunStatus::Invalid, 0, "a")
+        ..ended(Ending::Invalid, 0, "a")
     }
 }
 
@@ -138,7 +139,7 @@ fn accepting(accepted: &BTreeMap<String, Identity>) -> SoakManifest {
 fn is_known(accepted: &BTreeMap<String, Identity>, signatures: &[&str], classes: &[&str]) -> bool {
     let mut record = tiny_run(9, signatures, classes);
     record.apply_known(&accepting(accepted));
-    record.status == RunStatus::Known
+    record.is_known
 }
 
 fn progress(elapsed_ms: u64) -> Progress {
@@ -203,7 +204,7 @@ fn a_known_bug_stands_for_a_loss_only_if_that_has_its_cause() {
         let accepted = accept(&findings_of(&[tiny_run(1, &[bug], &[])]));
         let mut both = tiny_run(2, &[bug, unexplained], &[]);
         both.apply_known(&accepting(&accepted));
-        assert_eq!(both.status, RunStatus::Invalid);
+        assert!(both.has_new_violation());
         let findings = findings_of([&both]);
         let standings = Vec::from_iter(findings.iter().map(FindingGroup::standing));
         assert_eq!(standings, [Standing::Known, Standing::Undecided]);
@@ -211,7 +212,7 @@ fn a_known_bug_stands_for_a_loss_only_if_that_has_its_cause() {
     let mut explained = tiny_run(1, &[late_end, "lost-write.txn.late-end-txn"], &[]);
     explained.recognized = [(late_end.to_owned(), "KAFKA-17754".to_owned())].into();
     explained.apply_known(&manifest());
-    assert_eq!(explained.status, RunStatus::Known);
+    assert!(explained.is_known);
 }
 
 #[test]
@@ -271,7 +272,7 @@ fn a_finding_that_an_earlier_soak_confirmed_need_not_recur() {
 fn a_finding_is_established_only_if_it_was_repeated_or_explained() {
     let once = tiny_run(1, &[LOST], &[PRODUCE]);
     let permitted = Record {
-        status: RunStatus::PermittedLoss,
+        summary: Ending::PermittedLoss.summary(),
         ..tiny_run(1, &["permitted-loss-one-node.log.power-loss"], &[])
     };
     for (records, expected) in [
@@ -447,8 +448,7 @@ fn a_stall_fails_the_soak_only_if_a_library_repeats_it_on_a_healthy_broker() {
     use Standing::{Confirmed, NoViolation};
     const STALL: &str = "stalled-consumers.group.unclassified.sarama";
     let stalled = |run: Record| Record {
-        status: RunStatus::Unknown,
-        result: Some(Outcome::Inconclusive),
+        summary: Ending::Unknown.summary(),
         ..run
     };
     let tiny = |number| stalled(tiny_run(number, &[STALL], &[FETCH]));
@@ -604,19 +604,19 @@ fn a_finding_summarizes_its_replays() {
 #[test]
 fn only_a_permitted_loss_on_several_nodes_is_by_design() {
     use Situation::{PowerLoss, SeveralNodesLostData};
-    for (status, situation, expected) in [
-        (RunStatus::PermittedLoss, SeveralNodesLostData, true),
-        (RunStatus::PermittedLoss, PowerLoss, false),
-        (RunStatus::Invalid, SeveralNodesLostData, false),
-        (RunStatus::Unknown, SeveralNodesLostData, false),
+    for (ending, situation, expected) in [
+        (Ending::PermittedLoss, SeveralNodesLostData, true),
+        (Ending::PermittedLoss, PowerLoss, false),
+        (Ending::Invalid, SeveralNodesLostData, false),
+        (Ending::Unknown, SeveralNodesLostData, false),
     ] {
         let mut findings = FindingGroups::default();
         findings.add(&Record {
-            status,
+            summary: ending.summary(),
             situations: [situation].into(),
             ..run(&["any.log.power-loss"])
         });
-        assert_eq!(only(&findings).is_by_design(), expected, "{status:?}");
+        assert_eq!(only(&findings).is_by_design(), expected, "{ending:?}");
     }
 }
 
@@ -628,14 +628,13 @@ fn a_permitted_loss_has_the_fixes_of_all_its_runs_and_counts_those_that_stalled(
     use crate::soak::losses::tests::loss;
 
     let mut findings = FindingGroups::default();
-    for (status, setting) in [
-        (RunStatus::Unknown, EligibleLeaderReplicas),
-        (RunStatus::PermittedLoss, Flush),
+    for (ending, setting) in [
+        (Ending::Unknown, EligibleLeaderReplicas),
+        (Ending::PermittedLoss, Flush),
     ] {
         findings.add(&Record {
-            status,
-            result: Some(Outcome::Inconclusive),
-            loss: Some(loss(PowerLoss, &[setting])),
+            summary: ending.summary(),
+            permitted_loss: Some(loss(PowerLoss, &[setting])),
             ..run(&["permitted-loss-one-node.log.power-loss"])
         });
     }

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use plimsoll_nemesis::schedule::script::Step;
+use plimsoll_report::RunSummary;
 use plimsoll_report::progress::Activity;
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
@@ -20,7 +21,7 @@ use crate::shrink::cut_after;
 use crate::soak::evidence::{Hit, Replay, Triage};
 use crate::soak::install::Installer;
 use crate::soak::plan::{Plan, ScenarioPart};
-use crate::soak::record::{Record, RunStatus, ViolationSteps};
+use crate::soak::record::{Record, ViolationSteps};
 use crate::soak::retention::{self, RUNNING, SCENARIOS};
 use crate::soak::runner::Runner;
 
@@ -178,7 +179,10 @@ impl<'a> TriageJob<'a> {
         retention::remove(&self.scratch_dir(runner));
         Record {
             triage: Some(self.conclude(triage)),
-            finding: error.map_or_else(String::new, |error| format!("{error:#}")),
+            summary: RunSummary {
+                reason: error.map(|error| format!("{error:#}")),
+                ..RunSummary::default()
+            },
             wall_ms: millis(start.elapsed().saturating_sub(self.install_time())),
             ..Record::default()
         }
@@ -236,7 +240,7 @@ impl JobRuns<'_> {
         let is_other = |signature: &String| {
             !record.known.contains_key(signature) && !is_same_bug(signature, job.signature())
         };
-        let is_new = record.status == RunStatus::Invalid && record.bugs().into_iter().any(is_other);
+        let is_new = record.has_new_violation() && record.bugs().into_iter().any(is_other);
         if !is_new || job.has_soak_failed || job.violation.get().is_some() {
             return Ok(());
         }
@@ -299,7 +303,7 @@ impl CandidateRuns for JobRuns<'_> {
         // A run in memory does not have the signatures of a stall.
         let is_about_stall = NO_RECOVERY.contains(&anomaly(signature));
         let record = match runner.simulate(&overrides, seed) {
-            Some(record) if record.status.is_conclusive() || !is_about_stall => record,
+            Some(record) if record.is_conclusive() || !is_about_stall => record,
             _ => runner.run(&overrides, seed, &scratch),
         };
         let mut signatures = record.signatures.iter();
@@ -308,7 +312,7 @@ impl CandidateRuns for JobRuns<'_> {
                 signature: found.clone(),
                 faults: record.injected.clone(),
             }),
-            None if record.status.is_conclusive() => Attempt::Miss,
+            None if record.is_conclusive() => Attempt::Miss,
             None => Attempt::Inconclusive,
         };
         self.keep_violation(record, candidate, seed, &scratch)?;

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use crate::soak::combination::{ApiFault, Combination};
 use crate::soak::plan::{FIRST, Plan};
-use crate::soak::record::{Record, RunStatus};
+use crate::soak::record::Record;
 
 /// The file in the results directory that carries the corpus from one soak to the next.
 pub(crate) const CORPUS_FILE: &str = "corpus.json";
@@ -158,7 +158,7 @@ impl SearchState {
     /// Returns whether the plan of `record` belongs in the corpus. A tiny one is never mutated.
     pub(crate) fn extends_corpus(&self, record: &Record) -> bool {
         let is_long = record.plan.as_ref().is_some_and(|plan| !plan.is_tiny);
-        is_long && record.status.is_conclusive() && self.is_new(&record.situations)
+        is_long && record.is_conclusive() && self.is_new(&record.situations)
     }
 
     fn is_new(&self, situations: &BTreeSet<Situation>) -> bool {
@@ -191,14 +191,15 @@ impl SearchState {
     }
 
     pub(crate) fn learn(&mut self, record: &Record) {
-        match record.status {
-            RunStatus::Refused => {
-                self.return_turn(&record.configuration);
-                return self.blame(record, BLAME_MAX);
-            }
-            RunStatus::CutShort => return self.return_turn(&record.configuration),
-            RunStatus::HarnessFailure => return self.blame(record, BLAME_MAX / 2),
-            _ => {}
+        if record.is_refused() {
+            self.return_turn(&record.configuration);
+            return self.blame(record, BLAME_MAX);
+        }
+        if record.is_cut_short() {
+            return self.return_turn(&record.configuration);
+        }
+        if record.is_harness_failure() {
+            return self.blame(record, BLAME_MAX / 2);
         }
         let spent = self
             .durations
@@ -218,7 +219,7 @@ impl SearchState {
         for kind in &record.culprits {
             self.add_blame(kind, BLAME_MAX, record);
         }
-        if record.status.is_conclusive() {
+        if record.is_conclusive() {
             let met = &record.request_faults.met;
             let of_profile = self.met.entry(record.configuration.clone()).or_default();
             of_profile.extend(met);
@@ -296,7 +297,7 @@ impl SearchState {
     fn add_blame(&mut self, need: &str, blame: u32, record: &Record) {
         let suspicion = self.suspects.entry(need.to_owned()).or_default();
         suspicion.blame += blame;
-        suspicion.last_error.clone_from(&record.finding);
+        record.problem().clone_into(&mut suspicion.last_error);
     }
 
     /// Adds the entries that earlier soaks of `subject` left in `file`.

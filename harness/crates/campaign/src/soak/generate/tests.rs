@@ -12,7 +12,8 @@ use super::builder::{Kinds, StepTemplate};
 use super::failure::{A, Failure};
 use super::*;
 use crate::soak::combination::request_fault;
-use crate::soak::record::{Record, RunStatus};
+use crate::soak::record::Record;
+use crate::soak::record::tests::Ending;
 
 /// Returns a generator that has not asked its library what it supports.
 fn generator(given: &str, library: Option<Ready>, shard: Shard) -> Generator {
@@ -51,9 +52,9 @@ fn profiles(plans: &[Plan]) -> String {
     .join(",")
 }
 
-fn record(status: RunStatus, plan: &Plan, situations: &[Situation]) -> Record {
+fn record(ending: Ending, plan: &Plan, situations: &[Situation]) -> Record {
     Record {
-        status,
+        summary: ending.summary(),
         needs: plan.needs(),
         plan: Some(plan.clone()),
         situations: situations.iter().copied().collect(),
@@ -110,7 +111,7 @@ fn every_scenario_is_valid_for_its_system() {
     ] {
         let mut state = SearchState::default();
         for (plan, situation) in plans(given, &state).iter().zip(Situation::ALL) {
-            state.learn(&record(RunStatus::Valid, plan, &[*situation]));
+            state.learn(&record(Ending::Valid, plan, &[*situation]));
         }
         let plans = plans(given, &state);
         assert_eq!(profiles(&plans), expected, "{given}");
@@ -307,7 +308,7 @@ fn a_slow_profile_gets_fewer_runs_only_if_the_subject_is_a_library() {
         for (profile, wall_ms) in [("replication", 1000), ("producer", wall_ms)] {
             state.learn(&Record {
                 configuration: profile.to_owned(),
-                status: RunStatus::Valid,
+                summary: Ending::Valid.summary(),
                 wall_ms,
                 ..Record::default()
             });
@@ -332,7 +333,7 @@ fn a_refused_fault_is_not_tried_again() {
     let plan = all.iter().find(|plan| plan.profile == "power").unwrap();
     state.learn(&Record {
         culprits: vec!["power".into()],
-        ..record(RunStatus::Refused, plan, &[])
+        ..record(Ending::Refused, plan, &[])
     });
     assert_eq!(
         Vec::from_iter(state.refusals().map(|(need, _)| need)),
@@ -346,13 +347,13 @@ fn a_refused_fault_is_not_tried_again() {
 
 #[test]
 fn one_run_ends_every_kind_that_its_error_names() {
-    for (status, culprits) in [
-        (RunStatus::Refused, &["clock-drift", "clock-jump"][..]),
-        (RunStatus::Unknown, &["wipe"]),
+    for (ending, culprits) in [
+        (Ending::Refused, &["clock-drift", "clock-jump"][..]),
+        (Ending::Unknown, &["wipe"]),
     ] {
         let mut state = SearchState::default();
         state.learn(&Record {
-            status,
+            summary: ending.summary(),
             needs: ["kill", culprits[0]].map(String::from).into(),
             culprits: culprits.iter().map(ToString::to_string).collect(),
             ..Record::default()
@@ -382,7 +383,7 @@ fn a_store_gets_each_of_its_workloads_and_no_setting_that_it_lacks() {
 fn a_refused_operation_does_not_end_the_others() {
     let mut state = SearchState::default();
     state.learn(&Record {
-        status: RunStatus::Refused,
+        summary: Ending::Refused.summary(),
         needs: ["reassign".to_owned()].into(),
         ..Record::default()
     });
@@ -405,9 +406,8 @@ fn a_refused_operation_does_not_end_the_others() {
 #[test]
 fn a_refusal_without_culprits_is_shared_whatever_its_message() {
     let refusal = Record {
-        status: RunStatus::Refused,
+        summary: Ending::Refused.because("cannot inject power"),
         needs: vec!["power".into(), "rate=100".into()],
-        finding: "cannot inject power".into(),
         ..Record::default()
     };
 
@@ -465,7 +465,7 @@ fn one_refusal_ends_the_client_setting_that_it_names_and_no_other() {
     let needs = ["client-config=linger.ms=5", "client-config=client.rack=r2"];
     let mut state = SearchState::default();
     state.learn(&Record {
-        status: RunStatus::Refused,
+        summary: Ending::Refused.summary(),
         needs: needs.map(String::from).into(),
         culprits: vec!["client-config=linger.ms".into()],
         ..Record::default()
@@ -485,7 +485,7 @@ fn a_refused_setting_ends_the_profiles_that_need_it() {
         let plan = all.iter().find(|plan| plan.profile == profile).unwrap();
         state.learn(&Record {
             culprits: vec![option.into()],
-            ..record(RunStatus::Refused, plan, &[])
+            ..record(Ending::Refused, plan, &[])
         });
         let left = profiles(&plans("system=kafka", &state));
         assert!(!left.contains(profile) && left.contains("power"), "{left}");
@@ -504,7 +504,7 @@ fn the_corpus_keeps_new_combinations_and_survives_in_its_file() {
         (&[a, b], 3),
         (&[a, b], 3),
     ] {
-        state.learn(&record(RunStatus::Valid, plan, situations));
+        state.learn(&record(Ending::Valid, plan, situations));
         assert_eq!(state.corpus_size(), size);
     }
     let file = dir.path().join(CORPUS_FILE);
@@ -525,7 +525,7 @@ fn a_profile_is_mutated_only_after_its_first_runs() {
             .parts
             .iter_mut()
             .for_each(|part| part.label = "parent".into());
-        state.learn(&record(RunStatus::Valid, &parent, &[*situation]));
+        state.learn(&record(Ending::Valid, &parent, &[*situation]));
     }
     let (mut runs, mut mutations) = (SearchState::default(), 0);
     for plan in plans("simulate", &state) {

@@ -3,6 +3,7 @@
 use plimsoll_report::document::{Block, Item};
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{join, text_if};
+use plimsoll_report::{Effect, Outcome};
 
 use super::search;
 use crate::soak::evidence::Known;
@@ -48,12 +49,16 @@ fn finding_line(finding: &FindingGroup) -> String {
         (Some(Known::ClientLibrary), _) => "In the client library".to_owned(),
         (None, Standing::Confirmed) => "Confirmed".to_owned(),
         (None, Standing::Undecided | Standing::Unconfirmed) => "Unconfirmed".to_owned(),
+        // The other runs with a permitted loss had weaker settings, and make no finding.
+        (None, _) if finding.outcome() == Outcome::Permitted(Effect::Loss) => {
+            "Loss, permitted even with durable settings".to_owned()
+        }
         (None, _) => finding.outcome().label(),
     };
     format!("{label}, in {runs}: {title}.")
 }
 
 fn run_line(run: &Record) -> String {
-    let reason = join([&run.outcome().to_string(), run.main_reason()], ": ");
+    let reason = join([&run.result.to_string(), run.main_reason()], ": ");
     format!("Run {}, {reason}", run.nth)
 }

@@ -275,7 +275,7 @@ fn canaries(canaries: &[CanaryTally]) -> Vec<Block> {
 fn recent_runs(records: &VecDeque<Record>, limit: usize) -> Vec<Block> {
     let mut blocks = Vec::new();
     for record in records.iter().rev().take(limit) {
-        let outcome = record.outcome();
+        let outcome = record.result;
         let title = format!("Run {}, {}: {outcome}", record.nth, record.configuration);
         let dir = record.dir.clone();
         blocks.extend([
@@ -303,7 +303,7 @@ mod tests {
     use super::*;
     use crate::driver::Shard;
     use crate::soak::manifest::tests::manifest;
-    use crate::soak::record::RunStatus;
+    use crate::soak::record::tests::Ending;
     use crate::soak::record::tests::{ended, passed};
     use crate::soak::suite::Suite;
 
@@ -329,8 +329,8 @@ mod tests {
     #[test]
     fn lists_configurations_and_resource_usage() {
         let lossy = Record {
-            lost_acked: Some(9),
-            ..ended(RunStatus::PermittedLoss, 1, "a|b")
+            summary: Ending::PermittedLoss.with(|totals| totals.lost_acked = Some(9)),
+            ..ended(Ending::PermittedLoss, 1, "a|b")
         };
         let text = summarize(&[passed(0, "a|b"), lossy]);
         assert!(
@@ -363,9 +363,9 @@ mod tests {
     #[test]
     fn lists_a_violation_with_its_finding_directory_and_command() {
         let violation = Record {
-            finding: "lost-write: value 5 | gone\nfor good".to_owned(),
+            summary: Ending::Invalid.because("lost-write: value 5 | gone\nfor good"),
             dir: Some("kept/000001-c-101".to_owned()),
-            ..ended(RunStatus::Invalid, 1, "c")
+            ..ended(Ending::Invalid, 1, "c")
         };
         let text = summarize(&[passed(0, "a|b"), violation]);
         assert!(

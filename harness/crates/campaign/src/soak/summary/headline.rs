@@ -125,7 +125,7 @@ fn permitted_effects(ledger: &Ledger, manifest: &SoakManifest) -> String {
         _ => None,
     }));
     let permission = if manifest.weakens_settings() {
-        ", as the settings and faults that the soak chose for them permit"
+        " on purpose: the soak chose settings or faults that permit it"
     } else if results.contains_key(&Outcome::Permitted(Effect::Loss)) {
         ", which your settings permit. To fail on any loss, add --strict"
     } else {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use plimsoll_report::Outcome;
 use plimsoll_report::numbers::{count, counted, duration_ms, labeled};
 use plimsoll_report::text::{join, sentence, text_if};
 
@@ -12,7 +13,7 @@ use crate::soak::conclusion::Phase;
 use crate::soak::evidence::{HitRate, Triage};
 use crate::soak::ledger::Ledger;
 use crate::soak::manifest::SoakManifest;
-use crate::soak::record::{CanaryRun, Record, RunStatus};
+use crate::soak::record::{CanaryRun, Record};
 
 /// Aligns a line with the text after a run's number.
 const INDENT: &str = "       ";
@@ -73,7 +74,7 @@ pub(crate) fn status(
 pub(crate) fn progress_line(ledger: &Ledger, record: &Record) -> String {
     if let Some(triage) = &record.triage {
         // The start of the triage has named the finding in words.
-        let result = triage_result(triage, &record.finding);
+        let result = triage_result(triage, record.problem());
         return indented(&format!("{}: {result}", triage.signature));
     }
     let findings = ledger.findings.of(record).into_iter();
@@ -81,7 +82,7 @@ pub(crate) fn progress_line(ledger: &Ledger, record: &Record) -> String {
         findings.map(|finding| format!("Finding: {}\n{}", finding.title(), finding.name));
     let finding = join(findings, "\n");
     let outcome = match &record.canary {
-        Some(canary) if record.status != RunStatus::CutShort => canary_outcome(record, canary),
+        Some(canary) if !record.is_cut_short() => canary_outcome(record, canary),
         _ => run_outcome(record),
     };
     let total = format!(", {} so far", counted(ledger.violations_count, "violation"));
@@ -94,7 +95,7 @@ pub(crate) fn progress_line(ledger: &Ledger, record: &Record) -> String {
         text_if(ledger.missed_canary(), ", canary missed"),
     );
     let is_caught = record.canary.as_ref().is_some_and(|canary| canary.caught);
-    let is_expected = is_caught || record.status.is_valid() || record.status == RunStatus::Known;
+    let is_expected = is_caught || record.is_valid() || record.is_known;
     // Only the first run of a finding keeps its evidence.
     let is_first = record.evidence.is_some();
     let details = [
@@ -135,7 +136,7 @@ fn triage_result(triage: &Triage, error: &str) -> String {
 fn canary_outcome(record: &Record, canary: &CanaryRun) -> String {
     let result = if canary.caught {
         "caught"
-    } else if record.status.has_verdict() {
+    } else if record.has_verdict() {
         "not caught"
     } else {
         "harness failed"
@@ -148,25 +149,25 @@ fn canary_outcome(record: &Record, canary: &CanaryRun) -> String {
 
 fn run_outcome(record: &Record) -> String {
     let name = &record.configuration;
-    let outcome = match record.status {
-        RunStatus::Refused => format!("{name}: not run, because its scenario is not supported"),
-        RunStatus::CutShort => format!("{name}: cut short by the time budget"),
-        RunStatus::Known => format!("{name}: {} (known)", record.outcome()),
-        _ => format!("{name}: {}", record.outcome()),
+    let outcome = match record.result {
+        Outcome::NotApplicable => format!("{name}: not run, because its scenario is not supported"),
+        _ if record.is_cut_short() => format!("{name}: cut short by the time budget"),
+        _ if record.is_known => format!("{name}: {} (known)", record.result),
+        _ => format!("{name}: {}", record.result),
     };
-    if !record.status.has_verdict() {
+    if !record.has_verdict() {
         return outcome;
     }
     let nonzero =
         |number: Option<u64>, label: &str| text_if(number > Some(0), labeled(number, label));
     let counts = [
-        labeled(record.acked, "acked"),
+        labeled(record.totals.acked, "acked"),
         text_if(
-            record.lost_acked != Some(0),
-            labeled(record.lost_acked, "lost"),
+            record.totals.lost_acked != Some(0),
+            labeled(record.totals.lost_acked, "lost"),
         ),
         nonzero(record.removed, "removed"),
-        nonzero(record.unverified, "unverified"),
+        nonzero(record.totals.unverified, "unverified"),
     ];
     format!("{outcome}; {}", join(counts, ", "))
 }

@@ -165,11 +165,12 @@ mod tests {
 
     use super::*;
     use crate::soak::combination::RequestFaults;
+    use crate::soak::record::Record;
+    use crate::soak::record::tests::Ending;
     use crate::soak::record::tests::ended;
-    use crate::soak::record::{Record, RunStatus};
 
     /// Returns the coverage of one eager group whose Metadata met one error, and missed another.
-    fn coverage(status: RunStatus) -> Coverage {
+    fn coverage(ending: Ending) -> Coverage {
         let faults = ApiFault::all(Api::Metadata);
         let at_start = |fault| Combination {
             fault,
@@ -184,7 +185,7 @@ mod tests {
                 met: vec![at_start(faults[0])],
                 missed: vec![at_start(faults[0]), at_start(faults[1])],
             },
-            ..ended(status, 0, "a")
+            ..ended(ending, 0, "a")
         });
         coverage
     }
@@ -197,7 +198,7 @@ mod tests {
 
     #[test]
     fn the_table_tells_met_from_missed_and_not_tried() {
-        let coverage = coverage(RunStatus::Valid);
+        let coverage = coverage(Ending::Valid);
         let page = text(&coverage, Medium::Markdown);
         for expected in [
             "| Metadata | LEADER_NOT_AVAILABLE | UNKNOWN_TOPIC_OR_PARTITION | TOPIC_AUTHORIZATION_FAILED, ",
@@ -217,7 +218,7 @@ mod tests {
 
     #[test]
     fn an_inconclusive_run_covers_nothing() {
-        let coverage = coverage(RunStatus::Unknown);
+        let coverage = coverage(Ending::Unknown);
         assert!(!text(&coverage, Medium::Markdown).contains("Metadata"));
         assert_eq!(json(&coverage, 30_000), Value::Null);
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use plimsoll_checkers::guarantees::SaferSetting;
 use plimsoll_checkers::{CauseKind, NotTested};
-use plimsoll_report::{Outcome, Screen, render};
+use plimsoll_report::{Outcome, RunSummary, Screen, render};
 
 use plimsoll_spec::options::Format;
 
@@ -20,8 +20,9 @@ use crate::soak::ledger::Ledger;
 use crate::soak::losses::tests::loss;
 use crate::soak::manifest::tests::manifest;
 use crate::soak::manifest::{SoakManifest, Source};
+use crate::soak::record::Record;
+use crate::soak::record::tests::Ending;
 use crate::soak::record::tests::{ended, passed};
-use crate::soak::record::{Record, RunStatus};
 use crate::soak::suite::Suite;
 use crate::soak::trend::tests::{ledger as ledger_with, night};
 
@@ -73,8 +74,7 @@ fn the_headline_says_how_many_profiles_ran() {
 #[test]
 fn the_headline_names_a_stall_only_if_no_violation_is_confirmed() {
     let stall = Record {
-        status: RunStatus::Unknown,
-        result: Some(Outcome::Inconclusive),
+        summary: Ending::Unknown.summary(),
         ..tiny_run(1, &["stalled-consumers.group.unclassified.sarama"], &[])
     };
     let loss = tiny_run(2, &["lost-write.log.never-sent.sarama"], &[]);
@@ -135,7 +135,7 @@ fn the_headline_names_a_configuration_whose_only_run_was_inconclusive() {
     let text = "[[soak.run]]\nname='a'\n[[soak.run]]\nname='b'\n[[soak.run]]\nname='not started'\n";
     let suite = Suite::parse("mine", text).expect("valid");
     let mut ledger = Ledger::new(&suite, Shard::WHOLE);
-    ledger.add(&ended(RunStatus::Unknown, 0, "b"));
+    ledger.add(&ended(Ending::Unknown, 0, "b"));
     ledger.add(&passed(1, "a"));
     let headline = headline(&ledger, &manifest(), Phase::Finished);
     assert_eq!(headline.outcome, Some(Outcome::Inconclusive));
@@ -149,7 +149,7 @@ fn the_headline_mentions_a_lack_of_faults_and_an_uncaught_canary() {
     for count in [0, 1] {
         let mut ledger = Ledger::new(&suite, Shard::WHOLE);
         ledger.add(&Record {
-            faults: Some(count),
+            summary: Ending::Valid.with(|totals| totals.faults = Some(count)),
             ..passed(0, "a")
         });
         (ledger.canaries[0].runs, ledger.canaries[0].caught) = (1, count);
@@ -166,7 +166,7 @@ fn the_headline_mentions_a_lack_of_faults_and_an_uncaught_canary() {
 fn a_soak_in_which_the_harness_always_failed_is_inconclusive() {
     let suite = Suite::parse("mine", "[[soak.run]]\nname='a'\n").expect("valid");
     let mut ledger = Ledger::new(&suite, Shard::WHOLE);
-    ledger.add(&ended(RunStatus::HarnessFailure, 0, "a"));
+    ledger.add(&ended(Ending::HarnessFailure, 0, "a"));
     assert!(summary(&ledger, &manifest()).is_inconclusive());
 }
 
@@ -177,7 +177,7 @@ fn interrupted_soak_prints_the_resume_command() {
     ledger.add(&Record {
         signatures: vec![LOST.to_owned()],
         dir: Some("kept/000001-a-100".to_owned()),
-        ..ended(RunStatus::Invalid, 0, "a")
+        ..ended(Ending::Invalid, 0, "a")
     });
     let manifest = manifest();
     let mut summary = summary(&ledger, &manifest);
@@ -232,11 +232,13 @@ fn a_busy_machine_is_the_cause_and_every_other_reason_is_shown_in_full() {
     let long = format!("{}the last send error", "a step timed out; ".repeat(40));
     for (run, configuration) in [(0, "a"), (1, "b")] {
         ledger.add(&Record {
-            finding: long.clone(),
-            not_tested: Some(NotTested::from("a step timed out")),
+            summary: RunSummary {
+                not_tested: Some(NotTested::from("a step timed out")),
+                ..Ending::Unknown.because(&long)
+            },
             suspects_overload: configuration == "b",
             system: "Apache Kafka 4.4.0".to_owned(),
-            ..ended(RunStatus::Unknown, run, configuration)
+            ..ended(Ending::Unknown, run, configuration)
         });
     }
     let manifest = manifest();
@@ -268,18 +270,18 @@ fn a_busy_machine_is_the_cause_and_every_other_reason_is_shown_in_full() {
 #[test]
 fn the_cause_is_that_of_the_finding_that_failed_the_soak() {
     let mut ledger = ledger_with(&[]);
-    for (run, status, signature) in [
-        (1, RunStatus::Known, "duplicate.log.new-epoch"),
-        (2, RunStatus::Unknown, "not-recovered.log.unclassified"),
-        (3, RunStatus::Invalid, LOST),
+    for (run, ending, signature) in [
+        (1, Ending::Known, "duplicate.log.new-epoch"),
+        (2, Ending::Unknown, "not-recovered.log.unclassified"),
+        (3, Ending::Invalid, LOST),
     ] {
         ledger.add(&Record {
             signatures: vec![signature.to_owned()],
-            known: (status == RunStatus::Known)
+            known: (ending == Ending::Known)
                 .then(|| (signature.to_owned(), Known::Accepted(signature.to_owned())))
                 .into_iter()
                 .collect(),
-            ..ended(status, run, "a")
+            ..ended(ending, run, "a")
         });
     }
     let headline = headline(&ledger, &manifest(), Phase::Finished);
@@ -297,8 +299,8 @@ fn losses_without_a_finding_have_a_cause_and_a_fix_for_each_kind_even_if_they_we
     let losses = [by_leader.clone(), by_leader, loss(CauseKind::DiskLoss, &[])];
     for (summary, run) in losses.into_iter().zip(1..) {
         assert!(batches.add(&Record {
-            loss: Some(summary),
-            ..ended(RunStatus::PermittedLoss, run, "a")
+            permitted_loss: Some(summary),
+            ..ended(Ending::PermittedLoss, run, "a")
         }));
     }
     for record in batches.take().into_iter().flat_map(unbatch) {
@@ -325,7 +327,7 @@ fn the_headline_says_when_strict_is_the_reason() {
     ] {
         ledger.add(&Record {
             fails_only_strict,
-            ..ended(RunStatus::Invalid, run, "a")
+            ..ended(Ending::Invalid, run, "a")
         });
         let text = headline(&ledger, &manifest(), Phase::Finished).text;
         assert!(text.ends_with(ending), "{text}");
@@ -336,8 +338,8 @@ fn the_headline_says_when_strict_is_the_reason() {
 fn the_terminal_shows_a_stall_and_why_a_profile_cannot_run_even_if_the_soak_passed() {
     let (mut ledger, mut manifest) = (ledger_with(&[]), manifest());
     ledger.add(&Record {
-        finding: "log-0 acknowledged no write".to_owned(),
-        ..ended(RunStatus::Unknown, 1, "a")
+        summary: Ending::Unknown.because("log-0 acknowledged no write"),
+        ..ended(Ending::Unknown, 1, "a")
     });
     for name in ["group", "calls"] {
         let reason = "it is Monday".to_owned();
@@ -361,9 +363,9 @@ fn a_batch_keeps_the_result_of_each_run() {
     let mut direct = Ledger::new(&suite, Shard::WHOLE);
     let mut rebuilt = direct.clone();
     let mut batches = Batches::default();
-    let statuses = [RunStatus::Valid, RunStatus::PermittedLoss, RunStatus::Valid];
-    for (status, run) in statuses.into_iter().zip(0..) {
-        let record = ended(status, run, "a");
+    let endings = [Ending::Valid, Ending::PermittedLoss, Ending::Valid];
+    for (ending, run) in endings.into_iter().zip(0..) {
+        let record = ended(ending, run, "a");
         direct.add(&record);
         assert!(batches.add(&record));
     }
@@ -454,8 +456,8 @@ fn a_soak_that_found_nothing_new_ends_with_a_pass_and_no_fix() {
     let (mut ledger, mut manifest) = (ledger_with(&[]), manifest());
     manifest.source = Source::Generated;
     ledger.add(&Record {
-        loss: Some(loss(CauseKind::LeaderChange, &[SaferSetting::AcksAll])),
-        ..ended(RunStatus::PermittedLoss, 1, "a")
+        permitted_loss: Some(loss(CauseKind::LeaderChange, &[SaferSetting::AcksAll])),
+        ..ended(Ending::PermittedLoss, 1, "a")
     });
     let signature = "torn-transaction.txn.late-end-txn";
     let mut known = tiny_run(2, &[signature], &[]);
@@ -468,8 +470,7 @@ fn a_soak_that_found_nothing_new_ends_with_a_pass_and_no_fix() {
         "System:  builtin.\n\n  - Known, in 1 run: KAFKA-17754. https://issues.apache.org/jira/browse/KAFKA-17754\n\
          \n\
          PASSED: No new bug in 3 runs, with 6 faults.\n\
-         It saw 1 known bug. 1 run lost records, as the settings and faults that the soak chose for them\n\
-         permit.\n\
+         It saw 1 known bug. 1 run lost records on purpose: the soak chose settings or faults that permit it.\n\
          Report:  results/x/summary.html\n"
     );
 }

@@ -132,6 +132,7 @@ fn without_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
     }
     if measures.missing_unacknowledged > 0 {
         return Headline {
+            explanation: loss_cause::extent(context),
             cause: loss_cause::WITHOUT_ACKS.to_owned(),
             ..Headline::new(context.outcome, no_loss(context, verdict))
         };
@@ -193,10 +194,28 @@ fn loss(context: &Context<'_>, verdict: &LogVerdict, comment: &str) -> Headline 
     let measures = &verdict.measures;
     let lost = count(measures.lost_acked);
     let verb = was_or_were(measures.lost_acked);
-    let highlight = format!("{lost} of {}", count(measures.acked));
-    let size = context.figures.loss.as_ref().map(size).unwrap_or_default();
+    let share = format!("{lost} of {}", count(measures.acked));
     let scope = scope(context);
-    let lost = format!("{highlight} acknowledged records {verb} lost{scope}{size}.");
+    let (highlight, lost) = match &context.figures.loss {
+        // The count says only how long the fault was, so the rate is the figure to quote.
+        Some(LossFigure::Open {
+            records_per_s,
+            limit,
+        }) => {
+            let rate = format!("{}/s", counted(*records_per_s, "record"));
+            let which = text_if(limit.is_some(), ": every write to the old leader");
+            let text = format!(
+                "{rate} {} lost{scope} until the fault was healed{which} ({share} acknowledged in this run).",
+                was_or_were(*records_per_s)
+            );
+            (rate, text)
+        }
+        figure => {
+            let size = figure.as_ref().map(size).unwrap_or_default();
+            let text = format!("{share} acknowledged records {verb} lost{scope}{size}.");
+            (share, text)
+        }
+    };
     let text = join([lost.as_str(), comment], " ");
     Headline {
         highlight,
@@ -217,7 +236,7 @@ fn size(loss: &LossFigure) -> String {
             text_if(!clause.is_empty(), format!(": {clause}"))
         }
         LossFigure::Open { records_per_s, .. } => format!(
-            ": every write to the old leader until the fault was healed, {}/s",
+            ": {}/s until the fault was healed",
             counted(*records_per_s, "record")
         ),
     }
@@ -259,10 +278,11 @@ fn no_loss(context: &Context<'_>, verdict: &LogVerdict) -> String {
     let scope = scope(context);
     let acked = count(measures.acked);
     let missing = counted(measures.missing_unacknowledged, "record");
+    let size = context.figures.loss.as_ref().map(size).unwrap_or_default();
     if measures.acked == 0 && measures.unacknowledged == 0 {
         "Nothing was acknowledged.".to_owned()
     } else if measures.acked == 0 {
-        format!("With acks=0, nothing is acknowledged. {missing} went missing.")
+        format!("With acks=0, nothing is acknowledged. {missing} went missing{size}.")
     } else if measures.missing_unacknowledged > 0 {
         format!(
             "{missing} sent with acks=0 went missing. None of the {acked} acknowledged was found to be lost."

@@ -22,6 +22,7 @@ use crate::numbers::{counted, timestamp};
 use crate::text::text_if;
 pub(super) use csv::write_lost_csv;
 pub(super) use next_step::next_step;
+pub(super) use other_topics::watched_topics;
 
 pub(super) fn document(context: &Context<'_>, verdict: &LogVerdict) -> Document {
     let measures = &verdict.measures;

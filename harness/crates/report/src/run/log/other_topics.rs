@@ -91,6 +91,17 @@ pub(super) fn section(context: &Context<'_>, verdict: &LogVerdict) -> Section {
     let Some(followed) = &verdict.other_topics else {
         return Section::default();
     };
+    let mut blocks = vec![Block::Paragraph(watched_topics(verdict))];
+    blocks.extend(events(context, verdict));
+    blocks.push(Block::Paragraph(join(restart_warnings(followed), " ")));
+    Section::new("Your topics", blocks)
+}
+
+/// Says which topics and groups a watch has followed. Empty if it followed none.
+pub(in crate::run) fn watched_topics(verdict: &LogVerdict) -> String {
+    let Some(followed) = &verdict.other_topics else {
+        return String::new();
+    };
     let maybe_hidden = "Topics that the client may not describe are invisible. Grant Describe on the cluster to have them named.";
     let notes = [
         elections(followed),
@@ -108,10 +119,7 @@ pub(super) fn section(context: &Context<'_>, verdict: &LogVerdict) -> Section {
             counted(followed.groups.unwrap_or(0), "group")
         )
     });
-    let mut blocks = vec![Block::Paragraph(join(scope.into_iter().chain(notes), " "))];
-    blocks.extend(events(context, verdict));
-    blocks.push(Block::Paragraph(join(restart_warnings(followed), " ")));
-    Section::new("Your topics", blocks)
+    join(scope.into_iter().chain(notes), " ")
 }
 
 /// Lists the findings and the changes in the order in which they were seen.

@@ -18,7 +18,8 @@ use crate::soak::generate::profile::Choices;
 use crate::soak::generate::search_state::SearchState;
 use crate::soak::generate::subject::Subject;
 use crate::soak::plan::Plan;
-use crate::soak::record::{Record, RunStatus};
+use crate::soak::record::Record;
+use crate::soak::record::tests::Ending;
 
 fn subject(given: &str) -> Subject {
     Subject::new(&given.parse().unwrap()).unwrap()
@@ -40,7 +41,7 @@ fn plans(given: &str, count: usize, is_met: bool) -> Vec<Plan> {
     let next = |_| {
         let plan = generator.plan(&mut subject, &state, &mut rng).expect(given);
         state.learn(&Record {
-            status: RunStatus::Valid,
+            summary: Ending::Valid.summary(),
             configuration: plan.profile.clone(),
             request_faults: request_faults(&plan, is_met),
             plan: Some(plan.clone()),
@@ -292,7 +293,7 @@ fn what_the_system_has_refused_is_not_drawn_again() {
     let mut state = SearchState::default();
     for need in ["workload=txn", "client-config=compression.type=gzip"] {
         state.learn(&Record {
-            status: RunStatus::Refused,
+            summary: Ending::Refused.summary(),
             needs: vec![need.to_owned()],
             ..Record::default()
         });
