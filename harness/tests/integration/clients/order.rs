@@ -32,7 +32,7 @@ fn assert_due_to_the_client(directory: &Path, verdict: &Value, anomaly: &str) {
     }
     let run = directory.join("results/latest");
     let checked = std::process::Command::new(PLIMSOLL)
-        .args(["check", "--stream"])
+        .args(["check", "--stream", "--format", "full"])
         .arg(&run)
         .output()
         .unwrap();

@@ -46,8 +46,9 @@ services:
 fn the_clients_of_a_site_reach_brokers_that_moved_in_an_earlier_incident() {
     let fixture = Fixture::built_in("built-in-cluster.yml");
     fixture.write("sites.yml", SITES_THAT_MOVE);
+    // Clients ask only leaders, so each broker needs a partition to lead.
     let options = "--compose-override sites.yml --replication-factor 3 --min-insync 2 --rate 100 \
-                   --incident rack-outage,link-cut";
+                   --partitions 3 --incident rack-outage,link-cut";
     audit_once(&fixture, options, 0);
     let run = fixture.path("results/latest/incidents/link-cut");
     let (header, ops) = (header(&run), client_ops(&run));

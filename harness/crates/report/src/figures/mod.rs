@@ -11,7 +11,7 @@
 //! | open | our healing of the fault | the rate, and the setting that bounds it in production |
 //! | staged | a step that set the scene, or the schedule of random faults | which records were exposed |
 //!
-//! [`Figures::new`] decides the kinds once, and every report reads them. `script.rs` finds what the harness
+//! `Figures::new` decides the kinds once, and every report reads them. `script.rs` finds what the harness
 //! did and when, and `loss.rs` and `downtime.rs` compare the losses and the outages with that.
 
 mod downtime;
