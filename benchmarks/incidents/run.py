@@ -188,12 +188,16 @@ def measure(libs, incident):
             record("incidents", incident=incident, acks=acks, **result)
 
 
-def main():
+def planned_incidents(usage):
+    """Returns the incidents that the command line names, or else all, once for each round. Exits with `usage` if it is wrong."""
     if len(sys.argv) < 2 or not set(sys.argv[2:]) <= set(INCIDENTS):
-        sys.exit(f"{__doc__}\nThe incidents are {', '.join(INCIDENTS)}.")
-    for _ in range(ROUNDS):
-        for incident in sys.argv[2:] or INCIDENTS:
-            measure(Path(sys.argv[1]).resolve(), incident)
+        sys.exit(f"{usage}\nThe incidents are {', '.join(INCIDENTS)}.")
+    return ROUNDS * list(sys.argv[2:] or INCIDENTS)
+
+
+def main():
+    for incident in planned_incidents(__doc__):
+        measure(Path(sys.argv[1]).resolve(), incident)
 
 
 if __name__ == "__main__":

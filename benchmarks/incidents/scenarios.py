@@ -9,7 +9,7 @@ import subprocess
 import sys
 import tempfile
 
-from run import INCIDENTS, ROUNDS, record
+from run import planned_incidents, record
 
 
 def downtime(figure):
@@ -37,12 +37,9 @@ def measure(binary, incident, acks):
 
 
 def main():
-    if len(sys.argv) < 2 or not set(sys.argv[2:]) <= set(INCIDENTS):
-        sys.exit(f"{__doc__}\nThe incidents are {', '.join(INCIDENTS)}.")
-    for _ in range(ROUNDS):
-        for incident in sys.argv[2:] or INCIDENTS:
-            for acks in ["1", "all"]:
-                measure(sys.argv[1], incident, acks)
+    for incident in planned_incidents(__doc__):
+        for acks in ["1", "all"]:
+            measure(sys.argv[1], incident, acks)
 
 
 if __name__ == "__main__":

@@ -76,7 +76,7 @@ impl<'a> Layers<'a> {
         let options = scenario.options.clone().without(&replaced);
         self.add(&options.clone().with_implied_nodes());
         self.from_scenario = options;
-        // Whoever runs a scenario asks what it would cost in production.
+        // The figures of a scenario must predict production, so it keeps the default timers.
         self.add(&Overrides::default().with(Setting::DefaultTimers(true)));
         Ok(Some(scenario))
     }
