@@ -7,7 +7,8 @@
 //! - the topic is compacted, and a later record has the same key.
 //!
 //! Any retention limit counts that was in force while the record was stored. Where possible, its age is
-//! taken at the first read that showed the log start beyond it.
+//! taken at the first read that showed the log start beyond it. On an existing cluster, or if the settings
+//! permit reusing an offset, its age at the final read counts instead.
 //!
 //! Source: Kafka's design documentation, "Log Compaction".
 

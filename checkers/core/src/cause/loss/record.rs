@@ -415,7 +415,8 @@ impl Search<'_> {
     }
 
     /// Returns the settings that apply to the record in the election of `term`. A record was synced or
-    /// not when it was acknowledged, and an election follows the rule of its own time.
+    /// not when it was acknowledged, and an election follows the rule of its own time. The lowest
+    /// `min.insync.replicas` between the send and the election counts.
     fn settings_for(&self, header: &Settings, term: &Term) -> Settings {
         let weakest = |span| self.timeline.topics.weakest(header, self.key, span);
         let (sent_ns, stored_ns) = (self.missing.sent_ns, self.missing.stored_ns);

@@ -4,6 +4,11 @@
 //! consumers, whose polls would be most of the work for the harness and the checker. Its scenario is a
 //! warm-up and a measurement. Each ends after a number of records, which bounds the time for the check,
 //! or else after a time.
+//!
+//! In the simulator, and on the built-in broker with the raw client, each configuration gets one load run. With
+//! any other system or client it gets two, and the second pass takes the configurations in reverse order. A JVM
+//! is still getting faster after a minute of load, which favors the one that comes later. Configurations that
+//! differ only in topic and client settings share one cluster. All load runs use the comparison's first seed.
 
 use anyhow::ensure;
 use plimsoll_clusters::{capabilities, resolve};

@@ -1,4 +1,7 @@
 //! Tells the jobs of a soak when its time budget ends.
+//!
+//! No further run starts then, except to repeat or shrink the finding of a tiny run. Those may start until the
+//! runs in progress are told to stop, which is `Deadline::STOP_DELAY` later.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

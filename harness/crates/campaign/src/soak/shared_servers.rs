@@ -1,4 +1,8 @@
 //! The servers that the tiny runs of a soak share, because they take longer to start than such a run lasts.
+//!
+//! They are the warm broker, and the JVM of Java clients. The repeats and the shrinking of a tiny run's finding
+//! use them too. So does a run of a suite or of a repeated test, if it has one Kafka node, `--isolation none` and
+//! only request faults. A run with another version or other broker settings gets a further warm broker.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
