@@ -2,6 +2,13 @@
 //!
 //! Of an input that was output again, only the first output counts, because redelivery repeats earlier
 //! records. Outputs in different partitions have no order, and neither do the ids in one output.
+//!
+//! If inputs have several outputs, their first outputs are compared with each other, then their second ones,
+//! and so on. If the outputs of one input are in several partitions, each is compared only with outputs that
+//! have the same key.
+//!
+//! If the outputs of an input key are in several partitions, an input that was output again is left out
+//! unless all copies have the same key, because its replay can choose other partitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 

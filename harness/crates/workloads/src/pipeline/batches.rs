@@ -8,6 +8,10 @@
 //! A slow application then gets only as much as takes it 25% longer than the timeouts with which it joins
 //! its group. An application that takes whole fetches must commit twice to show a full batch, because its
 //! first batch may have only the response of one broker.
+//!
+//! A run that tests only progress passes as soon as the application commits part of the backlog, or has stayed
+//! in its group and written outputs for 25% longer than its timeouts. The application has a livelock if it
+//! drops out of its group twice in a row, and starts again at the same offset.
 
 use std::time::Duration;
 

@@ -82,6 +82,9 @@ fn record_chunks(
 
 /// Fails unless the application waits for all parts of a join. One that merely merges its input topics
 /// needs an id for each input, because the output of one part could hide the loss of another.
+///
+/// It sends some ids to the first topic alone, and waits until the application is quiet. An application
+/// that has written an output for one of them by then does not wait for the other parts.
 pub(super) async fn require_join(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
     let withheld = feeder.feed_first_parts(WITHHELD_JOINS).await;
     await_quiet(cx, |_| WITHHELD_QUIET).await?;

@@ -6,6 +6,9 @@
 //!
 //! Timing decides only when to report what these observations leave open. Such a change is reported as
 //! one that may have cost records, so a group's habits cannot turn it into a loss.
+//!
+//! A group that was keeping up no longer counts as such once it has committed nothing for about 70 s, and for
+//! twice as long as ever before.
 
 use std::ops::Range;
 

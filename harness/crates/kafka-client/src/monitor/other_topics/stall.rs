@@ -1,4 +1,9 @@
 //! Finds a group that has members and records to read, and commits nothing.
+//!
+//! A standstill of about 30 s is a stall if an open transaction holds the group back, or if the group has been
+//! seen to commit more often. It does not count if an earlier pause was about half as long or longer. Without
+//! an open transaction, it also does not count if the log is quiet and no more offsets are left than the group
+//! has committed in one step, because those can all be transaction markers or aborted records.
 
 use std::ops::Range;
 

@@ -3,6 +3,10 @@
 //! Each client is a *session* of that JVM. A small process, the stand-in, takes the place of the adapter, so
 //! the rest of the harness sees an ordinary process with pipes, a log and an exit code.
 //!
+//! Each client still has its own threads, connections and log. When a client ends, its connections are closed
+//! before the library can flush, commit or leave, as if its process had died. The clients register no JMX
+//! beans. Only a soak shares a JVM, and only among runs that have no faults other than request faults.
+//!
 //! The socket has an abstract name. It therefore has no file to leave behind and no path that can be too long,
 //! and only processes in the JVM's network namespace can reach it.
 

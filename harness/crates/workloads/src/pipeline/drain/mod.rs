@@ -5,6 +5,8 @@
 //! records. Its output must also stay quiet, and for much longer if some of it is missing. Only if
 //! the request log shows that the subject has finished, or the harness drives it and knows that it is
 //! idle, does the wait end at once.
+//!
+//! If outputs are missing and all of their inputs are committed, it waits for no further commit.
 
 mod commits;
 mod crashes;
