@@ -155,11 +155,17 @@ impl AvailabilityTracker {
             let partitions = outages.finish(faults).into_iter();
             ByPartition::from_iter(partitions.map(|(id, spans)| (keys[id].as_ref(), spans)))
         };
-        let (writes, reads) = (by_key(self.all.writes), by_key(self.all.reads));
-        let by_location = self.by_location.into_iter().map(|local| {
-            let local_reads = Some(by_key(local.reads)).filter(|outages| !outages.is_empty());
+        let locations = self.by_location.into_iter();
+        let (local_writes, local_reads): (Vec<_>, Vec<_>) = locations
+            .map(|local| (by_key(local.writes), by_key(local.reads)))
+            .unzip();
+        let writes = without_local_waits(by_key(self.all.writes), &local_writes);
+        let reads = without_local_waits(by_key(self.all.reads), &local_reads);
+        let locations = local_writes.into_iter().zip(local_reads);
+        let by_location = locations.map(|(local_writes, local_reads)| {
+            let local_reads = Some(local_reads).filter(|outages| !outages.is_empty());
             LocationAvailability {
-                writes: Downtime::from_outages(&union(by_key(local.writes), &writes)),
+                writes: Downtime::from_outages(&union(local_writes, &writes)),
                 reads: local_reads
                     .map(|local_outages| Downtime::from_outages(&union(local_outages, &reads))),
             }
@@ -171,6 +177,26 @@ impl AvailabilityTracker {
         };
         (availability, writes.into_values().collect())
     }
+}
+
+/// Removes the outages of `all` in which only locations waited that had been waiting while another was served.
+///
+/// Clients that are cut off always have a request pending. Every pause between the requests of the other side
+/// would otherwise be an outage for all.
+fn without_local_waits<'h>(
+    mut all: ByPartition<'h>,
+    locations: &[ByPartition<'h>],
+) -> ByPartition<'h> {
+    for (key, spans) in &mut all {
+        spans.retain(|&(from, to)| {
+            let local_spans = locations.iter().filter_map(|local| local.get(key));
+            let waits = local_spans.flatten();
+            let waits = waits.filter(|(began, ended)| *began < to && from < *ended);
+            let latest_start = waits.map(|(began, _)| *began).max();
+            latest_start.is_none_or(|began| began >= from)
+        });
+    }
+    all
 }
 
 /// Returns the union of two sets of outages, per partition.
@@ -242,6 +268,19 @@ mod tests {
         };
         let found = [0, 50, 70].map(|start_ms| downtime.worst_since_ms(start_ms));
         assert_eq!(found, [54, 7, 0]);
+    }
+
+    #[test]
+    fn a_pause_of_the_served_side_is_no_outage_but_its_wait_is() {
+        let outages = |spans: &[(u64, u64)]| ByPartition::from([("log-0", spans.to_vec())]);
+        let cut_off = outages(&[(10, 100)]);
+        let served = outages(&[(12, 20), (65, 80)]);
+        let all = outages(&[(10, 20), (20, 40), (40, 60), (60, 80), (80, 100)]);
+        assert_eq!(without_local_waits(all.clone(), &[]), all);
+        assert_eq!(
+            without_local_waits(all, &[cut_off, served]),
+            outages(&[(10, 20), (60, 80)])
+        );
     }
 
     #[test]
