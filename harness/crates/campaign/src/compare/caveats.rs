@@ -56,8 +56,8 @@ fn lucky_mirrors(all: &[Tradeoff<'_>]) -> String {
     text_if(!lucky.is_empty(), caveat)
 }
 
-/// Keeps a run that passed with a single copy of its latest records from looking safe.
-pub(super) fn lucky_single_copies(all: &[Tradeoff<'_>]) -> String {
+/// Keeps a run that passed without a safeguard of another configuration from looking safe.
+pub(super) fn lucky_weaker_settings(all: &[Tradeoff<'_>]) -> String {
     let lucky = all.iter().filter(|row| {
         let mut results = row.results.iter();
         row.lacks_safeguard
@@ -65,7 +65,7 @@ pub(super) fn lucky_single_copies(all: &[Tradeoff<'_>]) -> String {
     });
     let lucky = Vec::from_iter(lucky.map(|row| row.label()));
     let caveat = format!(
-        "{}, a write does not wait for a second copy. The failure of one broker can then lose records, even where these runs lost none.",
+        "{}, a failure can lose records that the settings of another configuration protect, even where these runs lost none.",
         labels::with_any(&lucky)
     );
     text_if(!lucky.is_empty(), caveat)

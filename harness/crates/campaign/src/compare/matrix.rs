@@ -7,7 +7,7 @@ use plimsoll_report::sites::SiteRecovery;
 use plimsoll_report::text::{join, text_if};
 use plimsoll_spec::options::Key;
 
-use super::caveats::lucky_single_copies;
+use super::caveats::lucky_weaker_settings;
 use super::layouts;
 use super::result::{ComparisonResult, ConfigurationResult};
 use crate::audit::thresholds::FailureKind;
@@ -95,7 +95,7 @@ impl ComparisonResult<'_> {
             .any(|result| result.summary.failover().is_some());
         let failover = format!("If a mirror's primary is destroyed, {FAILOVER_NOTE}.");
         let sentences = [
-            lucky_single_copies(&self.tradeoffs()),
+            lucky_weaker_settings(&self.tradeoffs()),
             text_if(runs > 1, sums),
             text_if(has_recoveries, SiteRecovery::LEGEND),
             text_if(has_failover, failover),

@@ -1,13 +1,12 @@
 //! Writes and prints the reports of a comparison. docs/reference/compare.md describes the files.
 
 use plimsoll_report::document::{Cell, Table};
-use plimsoll_report::figures::DowntimeFigure;
 use plimsoll_report::render;
 use plimsoll_spec::options::Format;
 use serde_json::{Value, json};
 
 use super::manifest::CompareDir;
-use super::result::{ComparisonResult, ConfigurationResult};
+use super::result::ComparisonResult;
 use super::speed::Measure;
 use super::tradeoff::Tradeoff;
 use crate::driver;
@@ -78,7 +77,7 @@ fn configuration_json(tradeoff: Tradeoff<'_>) -> Value {
         "result": tradeoff.outcome(),
         "has_loss": tradeoff.lost().or(tradeoff.missing()).map(|_| tradeoff.has_loss()),
         "incidents_with_loss": Vec::from_iter(lossy.flat_map(|result| &result.incident)),
-        "writes_stopped": tradeoff.has_stopped() || tradeoff.results.iter().any(has_open_downtime),
+        "writes_stopped": tradeoff.has_stopped(),
         "speed_not_measured": tradeoff.speed.not_measured,
         "load_run_dirs": tradeoff.speed.run_dirs,
     });
@@ -86,10 +85,6 @@ fn configuration_json(tradeoff: Tradeoff<'_>) -> Value {
         json[measure.key()] = json!(tradeoff.speed.get(measure));
     }
     json
-}
-
-fn has_open_downtime(result: &ConfigurationResult) -> bool {
-    (result.summary.figures.write_downtime).is_some_and(DowntimeFigure::is_open)
 }
 
 /// Returns a row for each configuration and incident. The speed of a configuration is in all its rows.

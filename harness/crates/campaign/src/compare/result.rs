@@ -82,9 +82,10 @@ impl ConfigurationResult {
         let runs = Vec::from_iter(records.iter().filter_map(|record| record.finished()));
         let with = |valid| runs.iter().filter(|run| run.valid == Some(valid)).count();
         let losses = Vec::from_iter(runs.iter().filter_map(|run| losses(run)));
-        let downtimes = runs
-            .iter()
-            .filter_map(|run| Some((run.figures.write_downtime?.ms()?, 1)));
+        // An open downtime has no length, so the mean of the other runs would be too low.
+        let downtimes = runs.iter().filter_map(|run| run.figures.write_downtime);
+        let downtimes =
+            Option::<Vec<_>>::from_iter(downtimes.map(|figure| Some((figure.ms()?, 1))));
         let errors = records
             .iter()
             .filter(|record| matches!(record.outcome, RunEnd::Error(_)));
@@ -100,7 +101,7 @@ impl ConfigurationResult {
             checked: sum_measured(losses.iter().map(|(_, all)| Some(*all))).unwrap_or(0),
             // The share of a loss that the scenario has sized says only how long the scenario was.
             lost_share: ratio(&losses, 1.0).filter(|_| summary.loss_figure().is_none()),
-            mean_downtime_ms: ratio(&Vec::from_iter(downtimes), f64::INFINITY),
+            mean_downtime_ms: downtimes.and_then(|runs| ratio(&runs, f64::INFINITY)),
             situations: runs.iter().flat_map(|run| run.situations.clone()).collect(),
             metrics: mean_metrics(&runs),
             run_dirs: records
@@ -222,10 +223,11 @@ impl ConfigurationResult {
         }
     }
 
-    /// Returns whether writes were awaited in vain during a fault, or did not resume without a destroyed site.
+    /// Returns whether writes were down until a fault ended. A mirror's are down until its clients are moved.
     pub(crate) fn has_stopped(&self) -> bool {
         let summary = &self.summary;
-        summary.has(FailureKind::WritesStopped) || summary.sites.down_until_replaced_ms().is_some()
+        let is_open = (summary.figures.write_downtime).is_some_and(DowntimeFigure::is_open);
+        summary.has(FailureKind::WritesStopped) || (is_open && summary.failover().is_none())
     }
 
     /// Returns nothing if the downtime was not measured.

@@ -4,6 +4,7 @@ use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::{CauseKind, LostSite, SideAvailability, SiteWrites, Validity};
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::document::Document;
+use plimsoll_report::figures::DowntimeFigure;
 use plimsoll_report::{Effect, Outcome, Screen, render};
 use plimsoll_run::{FinishedRun, Situation, SpeedSample, can_share_cluster};
 use plimsoll_spec::RunSpec;
@@ -475,7 +476,7 @@ fn a_single_copy_is_not_the_best_because_no_incident_lost_it() {
             _ => run(stall),
         });
         let row = format!("| {first} | none seen |");
-        let note = format!("With {first}, a write does not wait for a second copy.");
+        let note = format!("With {first}, a failure can lose records that the settings of another");
         assert_contains(&text, &[row.as_str(), note.as_str()]);
         assert!(!text.contains("did best"), "{text}");
     }
@@ -580,6 +581,34 @@ fn the_cost_has_the_largest_rise_in_downtime_within_one_incident() {
         &cost,
         &["downtime 55.0 s instead of 51.0 s in isolated-leader (one run each)"],
     );
+}
+
+#[test]
+fn writes_that_were_down_until_healed_have_stopped_although_no_step_waited_for_them() {
+    let outcome = |key: &RunKey| match (key.is_load(), key.configuration) {
+        (true, _) => load_run(&[1.0]),
+        (false, 0) => run(|run| run.figures.write_downtime = Some(DowntimeFigure::UNTIL_HEALED)),
+        (false, _) => run(|_| {}),
+    };
+    let json = inspect("retries=0 retries=1", outcome, to_json);
+    let stopped = [0, 1].map(|row| &json["configurations"][row]["writes_stopped"]);
+    assert_eq!(stopped, [true, false]);
+    assert_contains(
+        json["headline"].as_str().unwrap(),
+        &["1 stopped taking writes", "retries=1 did best"],
+    );
+}
+
+#[test]
+fn a_downtime_that_was_open_in_one_run_has_no_mean() {
+    let key = specs("retries=0 retries=1").remove(0).0;
+    let [measured, open] = [run(|_| {}), run(stall)].map(|end| record(key.clone(), end));
+    let has_mean = |records: &[&CompareRecord]| {
+        let result = ConfigurationResult::new("retries=0", None, records);
+        result.mean_downtime_ms.is_some()
+    };
+    assert!(has_mean(&[&measured, &measured]));
+    assert!(!has_mean(&[&measured, &open]));
 }
 
 #[test]
