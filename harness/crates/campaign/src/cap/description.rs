@@ -75,13 +75,13 @@ fn anomalies(figures: &Behavior) -> String {
         count(figures.reads),
         age.unwrap_or_default()
     );
-    let loss = match figures.run.totals.lost_acked {
+    let loss = match figures.lost_of_acked() {
         None => "Loss was not measured.".to_owned(),
-        Some(0) => String::new(),
-        Some(lost) => format!(
+        Some((0, _)) => String::new(),
+        Some((lost, acked)) => format!(
             "It lost at least {} of {} acknowledged writes.",
             count(lost),
-            count(figures.acked())
+            count(acked)
         ),
     };
     let siblings = format!("{} had siblings.", counted(figures.sibling_keys, "key"));

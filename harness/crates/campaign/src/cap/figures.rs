@@ -133,9 +133,9 @@ impl Behavior {
         }
     }
 
-    /// Returns the number of acknowledged writes, which every run on a key-value store counts.
-    pub(crate) fn acked(&self) -> u64 {
-        self.run.totals.acked.unwrap_or_default()
+    /// Returns the numbers of lost and of acknowledged writes, if both were measured.
+    pub(crate) fn lost_of_acked(&self) -> Option<(u64, u64)> {
+        self.run.totals.lost_acked.zip(self.run.totals.acked)
     }
 
     /// Describes the consistency that held. The checker's levels do not say whether reads were stale,

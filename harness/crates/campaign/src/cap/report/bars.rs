@@ -19,11 +19,8 @@ fn stale_rate(figures: &Behavior) -> f64 {
 
 /// Returns the fraction of acknowledged writes that are known to be lost.
 fn loss_rate(figures: &Behavior) -> f64 {
-    figures
-        .run
-        .totals
-        .lost_acked
-        .map_or(0.0, |lost| lost as f64 / figures.acked().max(1) as f64)
+    let loss = figures.lost_of_acked();
+    loss.map_or(0.0, |(lost, acked)| lost as f64 / acked.max(1) as f64)
 }
 
 /// Draws one row per scheme, with reads above writes.
@@ -128,11 +125,11 @@ fn anomalies(figures: &Behavior, max_rate: f64) -> Markup {
                     @if let Some(ms) = figures.stale_ms_max { ", by up to " (duration_ms(ms as f64)) }
                 }
             }
-            @match figures.run.totals.lost_acked {
+            @match figures.lost_of_acked() {
                 None => { span { "loss not measured" } }
-                Some(0) => { span { "none lost" } }
-                Some(lost) => {
-                    span.alert { (bar(loss_rate(figures))) (share(lost, figures.acked())) " lost" }
+                Some((0, _)) => { span { "none lost" } }
+                Some((lost, acked)) => {
+                    span.alert { (bar(loss_rate(figures))) (share(lost, acked)) " lost" }
                 }
             }
             @if figures.sibling_keys > 0 {
