@@ -121,6 +121,14 @@ fn the_verified_changes_make_the_whole_audit_pass() {
 }
 
 #[test]
+fn the_command_that_repeats_an_incident_keeps_the_choice_of_short_timers() {
+    let options = "--acks 1 --incident broker-crash --no-reruns --set default-timers=false";
+    let result = audit(&Sandbox::new(), &format!("{SIMULATED} {options}"), 1);
+    let replay = incident(&result, "broker-crash")["replay"].to_string();
+    assert!(replay.contains("default-timers=false"), "{replay}");
+}
+
+#[test]
 fn an_incident_that_could_not_be_tested_prevents_a_pass_unless_it_is_skipped() {
     let sandbox = Sandbox::new();
     let kept = ["long-pause", "rack-outage", "coordinator-loss"];

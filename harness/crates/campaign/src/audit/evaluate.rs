@@ -165,9 +165,9 @@ fn replay(manifest: &AuditManifest, record: &AuditRecord) -> Option<String> {
     if manifest.has_default_racks {
         test = test.without(&[Key::Sites]);
     }
-    // Where it has no effect, it would contradict the timers that the report lists.
+    // It is a scenario's default, and would contradict the short timers that the report lists.
     let options = test.options();
-    if !options.keeps_kafka_timers() && !options.keeps_client_timers() {
+    if options.default_timers && !options.keeps_kafka_timers() && !options.keeps_client_timers() {
         test = test.without(&[Key::DefaultTimers]);
     }
     Some(test.replay_command(manifest.seed_of(&record.key)))
