@@ -56,7 +56,7 @@ fn a_loss_says_for_how_long_its_records_were_acknowledged() {
         .fault("kill", "n1", 1500, 3000)
         .fail_over()
         .history();
-    let text = "2 of 4 acknowledged records were lost (500 ms of writes). The settings";
+    let text = "2 of 4 acknowledged records were lost (500 ms of writes). That is";
     assert_contains(&opening(&history), &[text]);
 }
 
@@ -71,7 +71,7 @@ fn a_loss_has_no_length_of_time_if_a_record_waited_longer_than_that() {
             .fault("kill", "n1", 1000, 3000)
             .fail_over()
             .history();
-        let text = format!("2 of 4 acknowledged records were lost{span}. The settings");
+        let text = format!("2 of 4 acknowledged records were lost{span}. That is");
         assert_contains(&opening(&history), &[text.as_str()]);
     }
 }
@@ -86,7 +86,7 @@ fn a_loss_opens_with_its_cause_one_example_its_fix_and_the_cost() {
         .history();
     let opening = opening(&history);
     let parts = [
-        "LOSS, PERMITTED: 2 of 4 acknowledged records were lost. The settings do not protect against this.",
+        "LOSS, PERMITTED: 2 of 4 acknowledged records were lost. That is a known risk of these settings, not a bug.",
         "Cause: With acks=1, a broker confirms a record before",
         "Example (1 record): n1 was killed at 1.0 s",
         "Fix: Set acks=all.",

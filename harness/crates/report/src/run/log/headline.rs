@@ -127,7 +127,7 @@ fn without_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
         return loss(
             context,
             verdict,
-            "The settings do not protect against this.",
+            "That is a known risk of these settings, not a bug.",
         );
     }
     if measures.missing_unacknowledged > 0 {
