@@ -132,7 +132,7 @@ impl Drop for Fixture {
         // Containers have written to `data` as root.
         self.shell(
             r#"set +e
-            if [ "$(docker ps -aq -f name=$NAME)" ]; then
+            if [ "$(docker ps -aq -f name=$NAME; docker ps -aq -f label=com.docker.compose.project=$NAME)" ]; then
                 docker rm -f $NAME-a
                 compose down -v -t 0
                 [ ! -d data ] || docker run --rm -v "$PWD:/all" --entrypoint /busybox $NAME rm -rf /all/data
