@@ -129,6 +129,15 @@ fn the_command_that_repeats_an_incident_keeps_the_choice_of_short_timers() {
 }
 
 #[test]
+fn the_screen_of_one_broker_says_how_long_it_takes_to_restart() {
+    let layout = "--nodes 1 --replication-factor 1 --incident rolling-restart";
+    let output = Sandbox::new().run(&format!("audit {SIMULATED} {layout}"));
+    assert_exit_code(&output, 0);
+    let screen = Vec::from_iter(printed(&output).split_whitespace().map(str::to_owned)).join(" ");
+    assert!(screen.contains("They resumed up to "), "{screen}");
+}
+
+#[test]
 fn an_incident_that_could_not_be_tested_prevents_a_pass_unless_it_is_skipped() {
     let sandbox = Sandbox::new();
     let kept = ["long-pause", "rack-outage", "coordinator-loss"];

@@ -123,6 +123,7 @@ fn nightly_controllers_without_a_volume_lose_every_topic() {
     assert_exit_code(&output, 1);
     let verdict = stdout_json(&output);
     assert_eq!(verdict["lost_acked"], verdict["acked"], "{verdict:#}");
+    assert_eq!(verdict["figures"]["loss"]["exposure"], "stored");
     assert_eq!(
         verdict["findings"][0]["cause"]["component"],
         json!("configuration")

@@ -115,8 +115,10 @@ pub(super) fn of_log(verdict: &LogVerdict, script: &Script<'_>) -> LossFigure {
     }
     let of_lost = measures.lost.iter().filter_map(|record| {
         let cause = &measures.causes[record.cause];
-        // What a bug loses follows no rule. `--strict` forbids what the settings permit, too.
+        // What a bug loses follows no rule. `--strict` forbids what the settings permit, too, and the loss of
+        // a container's data is forbidden without being a bug.
         let has_rule = cause.permitted == Permitted::Yes
+            || cause.kind == CauseKind::DiskLoss && !cause.faults.is_empty()
             || verdict.guarantees.strict && !cause.kind.is_unknown();
         has_rule.then(|| exposure(record, cause, script))?
     });

@@ -43,7 +43,8 @@ pub(crate) const SITE_INCIDENTS: [&str; 3] = [RACK_OUTAGE, LINK_CUT, SITE_DESTRO
 /// The incident that needs a compose cluster.
 pub(crate) const RECREATED_CONTAINERS: &str = "recreated-containers";
 /// What an audit of a single broker says about its figures.
-pub(crate) const ONE_BROKER: &str = "One broker has no failover, so writes stop whenever it is down. The downtime is the time that it takes to restart.";
+pub(crate) const ONE_BROKER: &str =
+    "One broker has no failover, so writes stop whenever it is down.";
 
 /// Each name with its typical duration relative to the others, in execution order. Incidents that
 /// can share a cluster are adjacent, and those most likely to end a series come last in it.

@@ -141,7 +141,7 @@ impl Report<'_> {
         );
         let warning = self.data_warning();
         let storage = self.storage_fix().unwrap_or_default().to_owned();
-        join([storage, fix, text_if(weak > 0, weak_fix), warning], " ")
+        join([warning, storage, fix, text_if(weak > 0, weak_fix)], " ")
     }
 
     /// Returns the incidents whose recommendation satisfies `is_wanted`, and all their changes.

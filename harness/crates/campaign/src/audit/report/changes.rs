@@ -88,9 +88,9 @@ impl Report<'_> {
             }
         }
         let warning = format!(
-            "Applying this to the Compose file erases the present data of {}, so first copy out what you need from {}.",
-            and_list(&services),
-            and_list(&Vec::from_iter(dirs))
+            "First copy out what you need from {}, because changing the Compose file erases the present data of {}.",
+            and_list(&Vec::from_iter(dirs)),
+            and_list(&services)
         );
         text_if(!services.is_empty(), warning)
     }

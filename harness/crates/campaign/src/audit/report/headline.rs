@@ -2,7 +2,8 @@
 
 use plimsoll_checkers::{Coverage, Validity};
 use plimsoll_report::document::Headline;
-use plimsoll_report::numbers::counted;
+use plimsoll_report::figures::{DowntimeFigure, Until};
+use plimsoll_report::numbers::{counted, duration_ms};
 use plimsoll_report::text::{and_list, join, text_if};
 use plimsoll_report::{Effect, Outcome};
 use plimsoll_workloads::WorkloadChoice;
@@ -26,7 +27,7 @@ impl Report<'_> {
         let mut explanation = sentences.split_off(sentences.len().min(TEXT_SENTENCES));
         explanation.extend([self.deliberate_gaps(), self.exit_reason(), self.left_out()]);
         if self.catalog().tests_settings && result.setup.iter().any(|run| run.facts.brokers == 1) {
-            explanation.push(ONE_BROKER.to_owned());
+            explanation.extend([ONE_BROKER.to_owned(), self.slowest_restart()]);
         }
         if result.valid == Validity::Valid {
             explanation.push(limits_of_pass(self.manifest, result));
@@ -41,6 +42,23 @@ impl Report<'_> {
             context: format!("plimsoll audit, {}", self.manifest.header.started_utc),
             ..Headline::new(outcome, sentences.join(" "))
         }
+    }
+
+    /// Says how long writes stayed down after the only broker was started again. The table has no time for that.
+    fn slowest_restart(&self) -> String {
+        let incidents = self.result.tested();
+        let downtimes = incidents.map(|incident| incident.summary.figures.write_downtime);
+        let recoveries_ms = downtimes.filter_map(|downtime| match downtime {
+            Some(DowntimeFigure::Open(Until::Healed { recovery_ms })) => recovery_ms,
+            _ => None,
+        });
+        let Some(ms) = recoveries_ms.max() else {
+            return String::new();
+        };
+        format!(
+            "They resumed up to {} after it was started again.",
+            duration_ms(ms as f64)
+        )
     }
 
     /// Says what happened, the most important first.

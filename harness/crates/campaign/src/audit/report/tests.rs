@@ -408,6 +408,7 @@ fn a_missing_volume_is_in_the_fix_and_in_the_override() {
     );
     let fix = headline(&manifest, &result).fix;
     assert_contains(&fix, "Use a named volume at /data in a (verified).");
+    assert!(fix.starts_with("First copy out what you need from /data"));
     assert_contains(&fix, "erases the present data of a");
     let text = text(&manifest, &result);
     assert_contains(&text, "forced-election tests that, but was skipped");
