@@ -124,14 +124,15 @@ fn permitted_effects(ledger: &Ledger, manifest: &SoakManifest) -> String {
         )),
         _ => None,
     }));
-    let permission = if manifest.weakens_settings() {
-        " on purpose: the soak chose settings or faults that permit it"
+    let list = and_list(&effects);
+    let text = if manifest.weakens_settings() {
+        format!("Under settings or faults that the soak chose to provoke it, {list}")
     } else if results.contains_key(&Outcome::Permitted(Effect::Loss)) {
-        ", which your settings permit. To fail on any loss, add --strict"
+        format!("{list}, which your settings permit. To fail on any loss, add --strict")
     } else {
-        ", which your settings permit"
+        format!("{list}, which your settings permit")
     };
-    text_if(!effects.is_empty(), and_list(&effects) + permission)
+    text_if(!effects.is_empty(), text)
 }
 
 fn what_happened(effect: Effect) -> &'static str {

@@ -194,10 +194,9 @@ fn loss(context: &Context<'_>, verdict: &LogVerdict, comment: &str) -> Headline 
     let measures = &verdict.measures;
     let lost = count(measures.lost_acked);
     let verb = was_or_were(measures.lost_acked);
-    let share = format!("{lost} of {}", count(measures.acked));
     let scope = scope(context);
     let (highlight, lost) = match &context.figures.loss {
-        // The count says only how long the fault was, so the rate is the figure to quote.
+        // The count says only how long the fault was, and a reader would quote it.
         Some(LossFigure::Open {
             records_per_s,
             limit,
@@ -205,12 +204,13 @@ fn loss(context: &Context<'_>, verdict: &LogVerdict, comment: &str) -> Headline 
             let rate = format!("{}/s", counted(*records_per_s, "record"));
             let which = text_if(limit.is_some(), ": every write to the old leader");
             let text = format!(
-                "{rate} {} lost{scope} until the fault was healed{which} ({share} acknowledged in this run).",
+                "{rate} {} lost{scope} until the fault was healed{which}.",
                 was_or_were(*records_per_s)
             );
             (rate, text)
         }
         figure => {
+            let share = format!("{lost} of {}", count(measures.acked));
             let size = figure.as_ref().map(size).unwrap_or_default();
             let text = format!("{share} acknowledged records {verb} lost{scope}{size}.");
             (share, text)
