@@ -143,7 +143,7 @@ impl ComparisonResult<'_> {
         let scope = if self.runs.iter().all(|run| run.totals.faults == Some(0)) {
             "No fault was injected, so fault tolerance was not tested."
         } else if self.comparison.has_incidents() {
-            "Other incidents may lose records too, and `plimsoll audit` tests them."
+            "Other incidents may lose records too. An audit tests more of them."
         } else {
             "Other faults may give other results."
         };
