@@ -67,6 +67,7 @@ impl BenchSession<'_> {
 
     fn log_config(&self) -> LogConfig {
         LogConfig {
+            gets_first_id_alone: false,
             topic: NewTopic {
                 name: self.topic.to_owned(),
                 partitions: self.partitions,

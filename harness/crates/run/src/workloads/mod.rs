@@ -83,6 +83,7 @@ fn log_config(run: Run<'_>) -> LogConfig {
         topic: run.effective.topic(),
         topic_exists: run.effective.topic_created,
         starts_settled: description.state == State::Protocol,
+        gets_first_id_alone: run.cluster.has_kafka_jar || options.system.properties.kafka.is_some(),
         client_rack: options.client_config.rack().map(str::to_owned),
         send: SendPolicy {
             mode: match run.cluster.system.library {

@@ -70,6 +70,10 @@ pub struct LogConfig {
     pub behavior: ClientBehavior,
     /// Whether clients start only when every replica is in sync.
     pub starts_settled: bool,
+    /// Whether one producer gets its ID before the others ask for theirs. Before Kafka 3.6, each such request
+    /// holds one of a broker's eight handler threads until the controller has given it a block of IDs
+    /// (KAFKA-14694). With ZooKeeper, that controller needs one of the same threads.
+    pub gets_first_id_alone: bool,
     /// The consumers' `client.rack`, with which they read from a follower if the leader names one.
     pub client_rack: Option<String>,
 }

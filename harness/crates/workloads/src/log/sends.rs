@@ -242,11 +242,21 @@ impl LogWorkload {
     }
 
     pub(super) fn request_producer_id(&mut self, worker: usize, cx: &mut Cx) {
+        if self.config.gets_first_id_alone && self.awaits_first_producer_id() {
+            self.workers[worker].state = WorkerState::Paused;
+            return self.pause(worker, cx);
+        }
         let side = self.workers[worker].side;
         let node = self.next_broker(side, cx);
         self.workers[worker].state = WorkerState::AwaitingProducerId;
         let request = Request::InitProducerId;
         cx.send(worker, node, request, PRODUCER_ID_TIMEOUT_MS);
+    }
+
+    fn awaits_first_producer_id(&self) -> bool {
+        let mut workers = self.workers.iter();
+        let has_none = workers.clone().all(|worker| worker.identity.is_none());
+        has_none && workers.any(|worker| worker.state == WorkerState::AwaitingProducerId)
     }
 
     /// Handles an InitProducerId response. The worker's timer then frees it or retries.

@@ -29,6 +29,7 @@ struct FakeCluster {
     /// The results of the first CreateTopics requests. Later ones succeed.
     create: Vec<Reply>,
     produced: u64,
+    producer_id_requests: u64,
     settles: bool,
     /// Whether followers reject fetches.
     reads_only_leaders: bool,
@@ -52,6 +53,7 @@ impl FakeCluster {
             refuse: None,
             create: vec![],
             produced: 0,
+            producer_id_requests: 0,
             settles: true,
             reads_only_leaders: false,
             truncate_after: None,
@@ -83,6 +85,7 @@ impl FakeCluster {
     }
 
     fn respond(&mut self, request: &Request) -> Reply {
+        self.producer_id_requests += u64::from(matches!(request, Request::InitProducerId));
         Ok(match request {
             Request::CreateTopic(_) if !self.create.is_empty() => return self.create.remove(0),
             Request::CreateTopic(_) => Response::TopicCreated {
@@ -215,6 +218,7 @@ fn config(retries: u32, idempotent: bool) -> LogConfig {
         topic_exists: false,
         behavior: ClientBehavior::EAGER,
         starts_settled: false,
+        gets_first_id_alone: false,
         client_rack: None,
     }
 }
@@ -857,5 +861,23 @@ fn a_close_that_leaves_sends_open_or_never_returns_is_a_stall_of_the_producer() 
         assert_eq!((close.kind, stall(&ops)), (result, Some(Stall::Producer)));
         assert!(ops.iter().any(|op| op.f == "barrier"));
         History::new(None, ops).expect("the journal validates");
+    }
+}
+
+#[test]
+fn one_producer_can_get_its_id_before_the_others_ask() {
+    for (gets_first_id_alone, at_once) in [(false, 4), (true, 1)] {
+        let requests_until = |ms: u64| {
+            let config = LogConfig {
+                gets_first_id_alone,
+                ..config(3, true)
+            };
+            let (mut session, mut fake) = (new_session(config), FakeCluster::healthy());
+            drive_until(ms * MS, &mut session, &mut fake, &mut Vec::new());
+            fake.producer_id_requests
+        };
+        let first = (0..1000).map(requests_until).find(|count| *count > 0);
+        assert_eq!(first, Some(at_once));
+        assert_eq!(requests_until(1500), 4);
     }
 }

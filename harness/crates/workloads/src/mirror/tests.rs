@@ -338,6 +338,7 @@ fn config() -> MirrorConfig {
             broker_racks: Vec::new(),
         },
         topic_exists: false,
+        gets_first_id_alone: false,
         behavior: crate::log::ClientBehavior::EAGER,
         send: SendPolicy {
             mode: SendMode::Direct,
