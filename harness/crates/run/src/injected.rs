@@ -44,6 +44,8 @@ impl InjectedFaults {
     }
 }
 
+/// Returns the class of `fault`. A request fault can select several APIs, and its class has that of the
+/// first request that it hit.
 fn class(fault: &FaultWindow) -> String {
     if let Some(api) = &fault.injection.first_api
         && let Some(outcome) = request_outcome(&fault.fault)

@@ -3,6 +3,19 @@
 //! A soak is a sample of the size that the user chose, so a profile or configuration that never had its
 //! turn does not prevent a pass. One that had its turn needs a conclusive run. A violation fails a soak
 //! only once it is confirmed, as the [`Standing`] of its finding says.
+//!
+//! A soak without a confirmed violation is inconclusive in each of these cases. The first that applies
+//! is the cause in its headline.
+//!
+//! - A violation is undecided.
+//! - Too many runs were not conclusive: all of one profile or configuration, or at least three and at
+//!   least half of all runs or of the long ones.
+//! - The system refused something that a profile needs, so that profile could not run.
+//! - Scenarios are generated, but nodes cannot be killed, paused or partitioned.
+//! - No fault was recorded, although faults were requested.
+//! - The runs of a profile or of a repeated test acknowledged nothing, as with `acks=0`. In a suite, one
+//!   run with acknowledgments is enough.
+//! - No run was conclusive.
 
 use plimsoll_checkers::{Conclusion, Coverage, NotTested, Validity};
 use plimsoll_clusters::{capabilities, resolve};

@@ -3,7 +3,9 @@
 //! A few runs answer a maintainer's first questions: whether it recurs, whether it does on Apache Kafka
 //! and the newest library, and whether it needs a fault. Shrinking takes many, so it comes last. A
 //! candidate that misses is rejected, so a scenario that seldom hits needs many runs of each, which only
-//! tiny and simulated runs can afford.
+//! tiny and simulated runs can afford. A scenario that needs a cluster is therefore shrunk only if it
+//! recurs reliably. Shrinking removes steps, and from a tiny scenario also the varied settings that do
+//! not matter.
 
 use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_spec::options::{Key, Overrides, Setting};

@@ -2,6 +2,10 @@
 //!
 //! A tiny scenario takes seconds, so its finding is repeated at once and then shrunk. Any other takes a
 //! cluster for a minute, so it has to keep to a share of the soak's time, unless the result depends on it.
+//!
+//! A known bug is neither repeated nor shrunk. With `--fail-on-known`, a bug of the track record is, but
+//! only if its run was tiny. Outside simulation, a permitted loss on several nodes is left alone too,
+//! because replication without fsync is expected to lose records then.
 
 use std::time::Duration;
 
