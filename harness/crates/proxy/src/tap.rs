@@ -144,6 +144,9 @@ impl Tap {
     }
 
     /// Returns what to send instead of the write in `frame`, if a fault rejects it.
+    ///
+    /// An error such as `MESSAGE_TOO_LARGE` tells a library that no attempt of its batch was appended. It
+    /// is not injected into a retry, because an earlier attempt may have succeeded.
     pub fn reject_write(
         &self,
         request: &Request,

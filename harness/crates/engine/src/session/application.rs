@@ -216,6 +216,8 @@ impl GroupTracker {
         })
     }
 
+    /// Describes the wait, unless enough time has passed since `since_ns` for a commit at this interval.
+    /// That is 120% of the interval, plus twice the delay with which commits are observed.
     fn unless_passed(&self, interval_ns: u64, since_ns: u64) -> Option<String> {
         let due_ns = since_ns.saturating_add(interval_ns + interval_ns / 5 + 2 * OBSERVATION_NS);
         (self.now_ns < due_ns).then(|| "the interval has not passed".to_owned())

@@ -2,7 +2,8 @@
 //!
 //! `working` lets the fault start once the instances have been working for a while. `takeover` keeps it
 //! active until the group has rebalanced, so it outlasts a session timeout that the harness does not
-//! know. Both give up on a group that never gets there, and then hold.
+//! know. Both give up on a group that never gets there, and then hold. They do so after 60 s, and
+//! `working` waits at most 10 s more for a commit.
 
 use std::collections::BTreeSet;
 

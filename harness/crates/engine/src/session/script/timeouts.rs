@@ -4,6 +4,17 @@
 //! time if the clients have a long `request.timeout.ms` or keep their default timers. A required wait for
 //! `serving` or `operations` allows at least the time that a node may take to start. An optional wait for
 //! `consumed` ends at once if the last wait for writes timed out.
+//!
+//! Before those additions, the defaults are:
+//!
+//! - For a condition of brokers, clients or mirrors, 60 s plus twice the session timeout and twice
+//!   `replica.lag.time.max.ms`. An optional wait gets 15 s plus twice the session timeout and 1.5 times
+//!   the lag limit.
+//! - For `progress`, 45 s plus two commit intervals.
+//! - For the other conditions of an application, 60 s more than that. An optional wait gets 6 s plus
+//!   twice the time that an instance took to start.
+//! - For `recovered`, 60 s.
+//! - None for `replicated`, `working`, `takeover` and `first-batch`.
 
 use plimsoll_nemesis::schedule::script::{ApplicationState, Condition, Span, Wait};
 
