@@ -1,4 +1,7 @@
 //! Sizes the copy: brokers, controllers, racks and partitions, scaled down to fit one machine.
+//!
+//! If a controller on each broker would give the copy a larger or a smaller quorum than the original,
+//! counting up to three, the copy has dedicated controllers instead.
 
 use std::collections::BTreeSet;
 

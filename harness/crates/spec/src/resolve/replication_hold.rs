@@ -1,4 +1,7 @@
 //! Adapts the steps with which `broker-crash` holds back replication until the leader acknowledges a write.
+//!
+//! With `acks=1`, the leader is killed as soon as it has acknowledged a new write. With `acks=all`, no
+//! acknowledgment can come, so the kill follows after a moment.
 
 use plimsoll_nemesis::faults::Plane;
 use plimsoll_nemesis::schedule::script::{Action, Condition, Span, Step};
