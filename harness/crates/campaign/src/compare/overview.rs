@@ -23,6 +23,7 @@ const DOWNTIME_LEGEND: &str =
 const ACKS_0_LEGEND: &str = "With acks=0 nothing is acknowledged, so records that are gone are called missing, and downtime cannot be measured.";
 const UNTIL_HEALED_LEGEND: &str =
     "\"until healed\" means that writes did not resume until plimsoll undid the fault.";
+const LOSES_INSTEAD: &str = "loses writes instead";
 const NONE_SEEN: &str = "none seen";
 const NONE_SEEN_LEGEND: &str = "\"none seen\" means that the runs lost nothing, but could have missed a loss. The results below say why.";
 const SETTINGS_LEGEND: &str = "Several brokers (replicas) store each record, and one of them, the leader, takes the writes. With acks=1, a write is acknowledged once the leader has it. With acks=all, it waits for every replica that is in sync, which means keeping up. An acks=all write is refused if fewer than min-insync (min.insync.replicas) replicas are in sync.";
@@ -54,8 +55,7 @@ impl ComparisonResult<'_> {
     /// Returns the result on one screen.
     pub(super) fn brief(&self) -> Brief {
         let headline = self.headline();
-        let value = |figure: &Figure| figure.value_text();
-        let table = self.table(&self.tradeoffs(), &MAIN_MEASURES, value);
+        let table = self.table(&self.tradeoffs(), &MAIN_MEASURES, with_wide_range);
         // The table shows why the others did worse.
         let cause = text_if(self.best().is_empty(), &headline.cause);
         let mut configurations = self.comparison.configurations.iter();
@@ -72,11 +72,11 @@ impl ComparisonResult<'_> {
         }
     }
 
-    /// Returns the incident whose downtimes are shown, if the comparison has several.
-    fn reference_incident(&self) -> Option<&str> {
+    /// Returns the name of the incident in this `column` of the results, if the comparison has several.
+    fn incident_name(&self, column: usize) -> Option<&str> {
         match &self.comparison.incidents[..] {
             [_] => None,
-            incidents => incidents.get(self.reference_column())?.as_deref(),
+            incidents => incidents.get(column)?.as_deref(),
         }
     }
 
@@ -86,21 +86,25 @@ impl ComparisonResult<'_> {
         speed: &[Measure],
         describe: fn(&Figure) -> String,
     ) -> Table {
-        let place = self.reference_incident().map(|name| format!(" in {name}"));
-        let mut names = vec![
-            self.comparison.row_noun().to_owned(),
-            "loss".to_owned(),
-            format!("downtime{}", place.unwrap_or_default()),
-        ];
+        let downtime_columns = self.downtime_columns();
+        let mut names = vec![self.comparison.row_noun().to_owned(), "loss".to_owned()];
+        names.extend(downtime_columns.iter().map(|column| {
+            let place = self
+                .incident_name(*column)
+                .map(|name| format!(" in {name}"));
+            format!("downtime{}", place.unwrap_or_default())
+        }));
         names.extend(speed.iter().copied().map(Measure::heading));
         let mut table = Table::new(&names).align_right(1..);
         for tradeoff in all {
-            let reference = &tradeoff.results[self.reference_column()];
             let mut row = row![
                 tradeoff.label(),
                 Cell::from(loss_text(*tradeoff)).alert_if(tradeoff.has_loss()),
-                Cell::from(downtime_text(reference)).alert_if(reference.has_stopped()),
             ];
+            row.extend(downtime_columns.iter().map(|column| {
+                let result = &tradeoff.results[*column];
+                Cell::from(downtime_text(result)).alert_if(result.has_stopped())
+            }));
             let figures = speed.iter().map(|measure| tradeoff.speed.get(*measure));
             row.extend(
                 figures.map(|figure| figure.map_or(NOT_MEASURED.to_owned(), describe).into()),
@@ -124,11 +128,12 @@ impl ComparisonResult<'_> {
         } else {
             "incidents that lose records"
         };
-        let place = self.reference_incident().unwrap_or("the worst run");
-        let mut columns = vec![
-            column("loss".to_owned(), loss_unit),
-            column("downtime".to_owned(), &format!("in {place}")),
-        ];
+        let downtime_columns = self.downtime_columns();
+        let mut columns = vec![column("loss".to_owned(), loss_unit)];
+        columns.extend(downtime_columns.iter().map(|incident| {
+            let place = self.incident_name(*incident).unwrap_or("the worst run");
+            column("downtime".to_owned(), &format!("in {place}"))
+        }));
         columns.extend(Measure::ALL.map(|measure| match measure {
             Measure::Throughput => column(measure.heading(), "higher is better"),
             _ => column(measure.heading(), "lower is better"),
@@ -138,10 +143,9 @@ impl ComparisonResult<'_> {
             let outcome = tradeoff.outcome();
             let is_recommended = best.contains(&tradeoff.label());
             let caption = [outcome.to_string(), text_if(is_recommended, "did best")];
-            let mut bars = vec![
-                loss_bar(*tradeoff, counts_records),
-                downtime_bar(&tradeoff.results[self.reference_column()]),
-            ];
+            let mut bars = vec![loss_bar(*tradeoff, counts_records)];
+            let results = downtime_columns.iter().map(|at| &tradeoff.results[*at]);
+            bars.extend(results.map(downtime_bar));
             bars.extend(Measure::ALL.map(|measure| speed_bar(tradeoff.speed.get(measure))));
             ChartRow {
                 name: tradeoff.label().to_owned(),
@@ -240,9 +244,20 @@ fn single_loss(summary: &IncidentSummary) -> String {
 }
 
 fn downtime_text(result: &ConfigurationResult) -> String {
+    if result.loses_instead_of_waiting() {
+        return LOSES_INSTEAD.to_owned();
+    }
     result
         .downtime()
         .map_or(NOT_MEASURED.to_owned(), |downtime| downtime.to_string())
+}
+
+fn with_wide_range(figure: &Figure) -> String {
+    if figure.has_wide_range() {
+        with_range(figure)
+    } else {
+        figure.value_text()
+    }
 }
 
 fn with_range(figure: &Figure) -> String {
@@ -278,6 +293,12 @@ fn loss_bar(tradeoff: Tradeoff<'_>, counts_records: bool) -> Bar {
 }
 
 fn downtime_bar(result: &ConfigurationResult) -> Bar {
+    if result.loses_instead_of_waiting() {
+        return Bar {
+            text: LOSES_INSTEAD.to_owned(),
+            ..Bar::default()
+        };
+    }
     let length = match result.downtime() {
         None | Some(DowntimeFigure::Open(Until::Failover)) => None,
         Some(downtime) => Some(downtime.ms().map_or(f64::INFINITY, |ms| ms as f64)),

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use plimsoll_checkers::CauseKind;
-use plimsoll_report::figures::{DowntimeFigure, LossFigure};
+use plimsoll_report::figures::DowntimeFigure;
 use plimsoll_report::numbers::outage_ms;
 use plimsoll_report::text::{and_list, group, join, text_if};
 use plimsoll_report::{Effect, Outcome};
@@ -237,8 +237,7 @@ fn time_change(own: &ConfigurationResult, theirs: &ConfigurationResult, place: &
     if own_worst < their_worst || own_text == their_text {
         return Change::NoWorse;
     }
-    // A leader whose writes are lost only seems to be available.
-    if matches!(theirs.summary.figures.loss, Some(LossFigure::Open { .. })) {
+    if theirs.loses_instead_of_waiting() {
         return Change::Worse(format!(
             "{own_text}{place}, where {} loses writes instead",
             theirs.label

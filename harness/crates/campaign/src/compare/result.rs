@@ -8,7 +8,7 @@ use std::fmt;
 
 use plimsoll_checkers::{Conclusion, Coverage, Validity};
 use plimsoll_engine::exit::Exit;
-use plimsoll_report::figures::{DowntimeFigure, Until};
+use plimsoll_report::figures::{DowntimeFigure, LossFigure, Until};
 use plimsoll_report::numbers::{count, counted, sum_measured};
 use plimsoll_report::text::{join, text_if};
 use plimsoll_report::{ChangedTimers, Outcome, document};
@@ -230,6 +230,11 @@ impl ConfigurationResult {
         summary.has(FailureKind::WritesStopped) || (is_open && summary.failover().is_none())
     }
 
+    /// Returns whether writes went on only to be lost until a fault ended. Its downtime then flatters it.
+    pub(crate) fn loses_instead_of_waiting(&self) -> bool {
+        matches!(self.summary.figures.loss, Some(LossFigure::Open { .. })) && !self.has_stopped()
+    }
+
     /// Returns nothing if the downtime was not measured.
     pub(crate) fn downtime_text(&self) -> String {
         match self.downtime() {
@@ -356,12 +361,19 @@ impl<'a> ComparisonResult<'a> {
         self.rows.iter().flatten()
     }
 
-    /// Returns the column of the incident whose downtimes stand side by side: the first that applies to all.
-    pub(crate) fn reference_column(&self) -> usize {
+    /// Returns the columns of the incidents whose downtimes stand side by side. Of those that apply to every
+    /// configuration, they are the first and the one with the longest measured downtime.
+    pub(crate) fn downtime_columns(&self) -> Vec<usize> {
         let applies_to_all = |column: &usize| self.rows.iter().all(|row| row[*column].applies());
-        (0..self.comparison.incidents.len())
-            .find(applies_to_all)
-            .unwrap_or(0)
+        let common = (0..self.comparison.incidents.len()).filter(applies_to_all);
+        let longest_ms = |column: &usize| {
+            let downtimes = self.rows.iter().map(|row| row[*column].downtime()?.ms());
+            downtimes.max().flatten()
+        };
+        let first = common.clone().next().unwrap_or(0);
+        // Of several that are equally long, `max_by_key` takes the last.
+        let longest = common.rev().max_by_key(longest_ms).unwrap_or(first);
+        Vec::from_iter(BTreeSet::from([first, longest]))
     }
 
     /// Returns the highest number of runs that a result has.

@@ -180,10 +180,14 @@ impl Figure {
 
     /// Formats the value with its unit, and with its range if the samples differ more than twofold.
     pub(crate) fn with_wide_range(&self) -> String {
+        let range = format!(" ({})", self.range_text());
+        format!("{self}{}", text_if(self.has_wide_range(), range))
+    }
+
+    /// Returns whether the samples differ more than twofold, so that the value alone would mislead.
+    pub(crate) fn has_wide_range(&self) -> bool {
         let [low, high] = self.range;
-        let range = self.range_text();
-        let is_wide = high > 2.0 * low && !range.is_empty();
-        format!("{self}{}", text_if(is_wide, format!(" ({range})")))
+        high > 2.0 * low && !self.range_text().is_empty()
     }
 
     /// Formats the range, as in "1.1–1.4". It is empty if both ends are rounded to the same number.

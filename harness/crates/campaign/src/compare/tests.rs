@@ -4,7 +4,7 @@ use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::{CauseKind, LostSite, SideAvailability, SiteWrites, Validity};
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::document::Document;
-use plimsoll_report::figures::DowntimeFigure;
+use plimsoll_report::figures::{DowntimeFigure, LossFigure};
 use plimsoll_report::{Effect, Outcome, Screen, render};
 use plimsoll_run::{FinishedRun, Situation, SpeedSample, can_share_cluster};
 use plimsoll_spec::RunSpec;
@@ -581,6 +581,44 @@ fn the_cost_has_the_largest_rise_in_downtime_within_one_incident() {
         &cost,
         &["downtime 55.0 s instead of 51.0 s in isolated-leader (one run each)"],
     );
+}
+
+#[test]
+fn the_first_table_has_the_longest_downtime_and_none_for_a_leader_that_loses_writes() {
+    let screen = |isolated_ms: u64| {
+        let outcome = |key: &RunKey| match (key.incident.as_deref(), key.configuration) {
+            (None, 0) => load_run(&[1.0, 2.0, 9.0]),
+            (None, _) => load_run(&[3.0, 4.0, 5.0]),
+            (Some("broker-crash"), _) => run(|run| run.totals.unavailable_ms = Some(9_000)),
+            (_, 0) => run(|run| {
+                lose(run, 7);
+                run.totals.unavailable_ms = Some(516);
+                run.figures.loss = Some(LossFigure::Open {
+                    records_per_s: 7,
+                    limit: None,
+                });
+            }),
+            _ => run(|run| run.totals.unavailable_ms = Some(isolated_ms)),
+        };
+        let blocks = inspect("retries=0 retries=1", outcome, |result| {
+            result.brief().overview
+        });
+        format!("{blocks:?}")
+    };
+    let long = screen(30_000);
+    let parts = [
+        "downtime in broker-crash",
+        "downtime in isolated-leader",
+        "30.0 s",
+        "loses writes instead",
+        "2.0 ms (1.0–9.0)",
+    ];
+    assert_contains(&long, &parts);
+    assert!(
+        !long.contains("516 ms") && !long.contains("3.0–5.0"),
+        "{long}"
+    );
+    assert!(!screen(9_000).contains("downtime in isolated-leader"));
 }
 
 #[test]
