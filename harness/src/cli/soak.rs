@@ -68,7 +68,7 @@ impl SoakArgs {
         } else {
             (None, without_own_faults(options)?)
         };
-        if let Some(copy) = plan_copy(&test.options())? {
+        if let Some(copy) = plan_copy(&test)? {
             say!("{}", copy.describe());
         }
         let options = SoakOptions {

@@ -130,7 +130,7 @@ fn find_mirrors(given: &Overrides) -> Vec<MirrorService> {
     let is_requested = options.workload.is_mirror();
     let is_possible = options.app.is_none() && (is_requested || !given.contains(Key::Workload));
     // The run itself reports a project that cannot be read.
-    let Some(Ok(Project { model, .. })) = is_possible.then(|| read_project(&options)) else {
+    let Some(Ok(Project { model, .. })) = is_possible.then(|| read_given_project(given)) else {
         return Vec::new();
     };
     let mut mirrors = MirrorService::find(&model, options.app_service.as_deref());
@@ -184,15 +184,16 @@ fn announce_mirror(mirror: &MirrorService, given: &Overrides) {
     }
 }
 
-/// Returns what a copy of the compose project in `options` will have, or `None` if no copy is tested.
+/// Returns what a copy of the compose project in `given` will have, or `None` if no copy is tested.
 ///
 /// # Errors
 /// A usage error if the project cannot be read or has no broker.
-pub fn plan_copy(options: &Options) -> anyhow::Result<Option<CopyPlan>> {
+pub fn plan_copy(given: &Overrides) -> anyhow::Result<Option<CopyPlan>> {
+    let options = &given.options();
     if options.system.compose_file().is_none() || options.in_place {
         return Ok(None);
     }
-    let project = read_project(options)?;
+    let project = read_given_project(given)?;
     let mut mirror = None;
     if options.workload.is_mirror() {
         mirror = MirrorService::find(&project.model, options.app_service.as_deref()).pop();
@@ -208,7 +209,7 @@ pub fn plan_copy(options: &Options) -> anyhow::Result<Option<CopyPlan>> {
 pub fn announce_project(given: Overrides) -> anyhow::Result<Overrides> {
     let mirrors = find_mirrors(&given);
     let options = select_mirror(given.clone(), &mirrors);
-    if let Some(plan) = plan_copy(&options.options())? {
+    if let Some(plan) = plan_copy(&options)? {
         say!("{}", plan.describe());
     }
     if let [mirror] = &mirrors[..] {
@@ -217,12 +218,19 @@ pub fn announce_project(given: Overrides) -> anyhow::Result<Overrides> {
     Ok(options)
 }
 
-fn read_project(options: &Options) -> anyhow::Result<Project> {
+fn read_given_project(given: &Overrides) -> anyhow::Result<Project> {
+    read_project(&given.options(), |key| given.contains(key))
+}
+
+fn read_project(options: &Options, is_set: impl Fn(Key) -> bool) -> anyhow::Result<Project> {
     let path = options.system.compose_file();
     let files = ProjectFiles::find(path.context("the system is not a compose project")?)?;
     let lists = options.compose_override.iter();
     let overrides = lists.flat_map(|files| files.split(',').map(Path::new));
-    Project::read(files.with_overrides(overrides)?, &variables(options))
+    Project::read(
+        files.with_overrides(overrides)?,
+        &variables(options, is_set),
+    )
 }
 
 fn app_service(options: &Options) -> Option<AppService<'_>> {
@@ -269,7 +277,7 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
         spec, mut system, ..
     } = request;
     let options = spec.options();
-    let project = read_project(options)?;
+    let project = read_project(options, |key| spec.is_set(key))?;
     let mirror = tested_mirror(&project, spec)?;
     let security = options.command_config.as_deref().map(command_config::load);
     let mut compose = ComposeCluster::up(&ClusterOptions {
@@ -327,18 +335,25 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
     })))
 }
 
-/// Returns the environment variables that expose options to a compose file.
-fn variables(options: &Options) -> [(String, String); 4] {
-    [
-        ("SESSION_TIMEOUT_MS", options.session_timeout.ms.to_string()),
+/// Returns the environment variables that expose options to a compose file. An option that is not set has
+/// none, so the file then means what it does with `docker compose up`.
+fn variables(options: &Options, is_set: impl Fn(Key) -> bool) -> Vec<(String, String)> {
+    let session_ms = options.session_timeout.ms.to_string();
+    let lag_ms = options.replica_lag_time_max.ms.to_string();
+    let all = [
+        (Key::BrokerSessionTimeout, "SESSION_TIMEOUT_MS", session_ms),
+        (Key::ReplicaLagTimeMax, "REPLICA_LAG_TIME_MAX_MS", lag_ms),
         (
-            "REPLICA_LAG_TIME_MAX_MS",
-            options.replica_lag_time_max.ms.to_string(),
+            Key::MinInsync,
+            "MIN_INSYNC",
+            options.min_insync().to_string(),
         ),
-        ("MIN_INSYNC", options.min_insync().to_string()),
-        ("FLUSH", options.flush.name().to_owned()),
-    ]
-    .map(|(name, value)| (format!("PLIMSOLL_{name}"), value))
+        (Key::Flush, "FLUSH", options.flush.name().to_owned()),
+    ];
+    all.into_iter()
+        .filter(|(key, ..)| is_set(*key))
+        .map(|(_, name, value)| (format!("PLIMSOLL_{name}"), value))
+        .collect()
 }
 
 impl Containers {
@@ -476,4 +491,12 @@ impl Cluster for Containers {
             self.compose.down()
         }
     }
+}
+
+#[cfg(test)]
+#[test]
+fn a_file_gets_only_the_variables_of_options_that_are_set() {
+    let given = Overrides::default().with(Setting::MinInsync(3));
+    let variables = variables(&given.options(), |key| given.contains(key));
+    assert_eq!(variables, [("PLIMSOLL_MIN_INSYNC".into(), "3".into())]);
 }

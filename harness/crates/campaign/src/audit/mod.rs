@@ -146,7 +146,7 @@ pub fn resume(path: &Path, format: Format) -> anyhow::Result<Exit> {
 }
 
 fn complete(dir: AuditDir, format: Format) -> anyhow::Result<Exit> {
-    let copy = plan_copy(&dir.manifest.overrides.options())?;
+    let copy = plan_copy(&dir.manifest.overrides)?;
     let mut campaign = Campaign::start(dir)?;
     let dir = &campaign.dir;
     let interrupted = &campaign.interrupted;
