@@ -153,7 +153,7 @@ fn an_incident_that_could_not_be_tested_prevents_a_pass_unless_it_is_skipped() {
     let (opening, _) = report.split_once("| incident |").unwrap();
     for part in [
         "Inconclusive: 1 of 2 incidents could not be tested.",
-        "1 incident does not apply",
+        "1 more incident does not apply",
         "remove --simulate",
         "--skip coordinator-loss",
     ] {

@@ -1,7 +1,7 @@
 //! The limits of an audit, and the ways in which one run can exceed them.
 
 use plimsoll_checkers::mirror::MirrorFigures;
-use plimsoll_report::figures::{DowntimeFigure, Until};
+use plimsoll_report::figures::{DowntimeFigure, LossFigure, Until};
 use plimsoll_report::numbers::{count, counted, duration_ms};
 use plimsoll_report::text::join;
 use plimsoll_run::FinishedRun;
@@ -86,6 +86,9 @@ impl Thresholds {
         if let Some(lost) = run.totals.lost_acked
             && lost.saturating_sub(expected) > self.max_lost
         {
+            if let Some(open @ LossFigure::Open { .. }) = &run.figures.loss {
+                return Some(format!("lost {open}"));
+            }
             let acked = counted(run.totals.acked.unwrap_or(lost), "acknowledged record");
             return Some(format!("{} of {acked} lost", count(lost)));
         }

@@ -139,7 +139,10 @@ impl Report<'_> {
             "To protect other topics, change the {} under Recommendations in the report.",
             counted(weak, "broker setting")
         );
-        let warning = self.data_warning();
+        // The line also names changes that are optional or not verified.
+        let (_, mut named) = self.recommended(|_| true);
+        named.extend(&self.result.changes);
+        let warning = self.data_warning(&named);
         let storage = self.storage_fix().unwrap_or_default().to_owned();
         join([warning, storage, fix, text_if(weak > 0, weak_fix)], " ")
     }

@@ -55,7 +55,7 @@ impl Report<'_> {
                 "# This alone is enough only for a new cluster. For one with data, read {SCRIPT_FILE}.\n"
             ),
         );
-        let warning = self.data_warning();
+        let warning = self.data_warning(&self.result.changes);
         let erases_data = text_if(!warning.is_empty(), format!("# WARNING: {warning}\n"));
         let unverified = text_if(
             self.result
@@ -67,10 +67,9 @@ impl Report<'_> {
         erases_data + &incomplete + &unverified + &text
     }
 
-    /// Names the services that lose their data if the recommended changes are applied to a running project.
+    /// Names the services that lose their data if `changes` are applied to a running project.
     /// Compose then replaces their containers, and keeps only their volumes.
-    pub(super) fn data_warning(&self) -> String {
-        let changes = &self.result.changes;
+    pub(super) fn data_warning(&self, changes: &[Change]) -> String {
         let is_of_brokers = |change: &Change| self.scope(*change) == Scope::Broker;
         let (mut services, mut dirs) = (Vec::new(), BTreeSet::new());
         for (service, data) in &self.facts().volatile_data {

@@ -246,12 +246,20 @@ impl Report<'_> {
     fn left_out(&self) -> String {
         let sentence = |number: usize, singular: &str, plural: &str| match number {
             0 => String::new(),
-            1 => format!("1 incident {singular}."),
-            _ => format!("{number} incidents {plural}."),
+            1 => format!("1 {singular}."),
+            _ => format!("{number} {plural}."),
         };
         let sentences = [
-            sentence(self.inapplicable_count(), "does not apply", "do not apply"),
-            sentence(self.result.skipped.len(), "was skipped", "were skipped"),
+            sentence(
+                self.inapplicable_count(),
+                "more incident does not apply to this setup",
+                "more incidents do not apply to this setup",
+            ),
+            sentence(
+                self.result.skipped.len(),
+                "incident was skipped",
+                "incidents were skipped",
+            ),
         ];
         join(sentences, " ")
     }

@@ -391,6 +391,22 @@ fn an_optional_change_is_shown_as_a_variable_of_the_compose_file() {
 }
 
 #[test]
+fn a_volume_that_was_not_verified_comes_with_the_warning_too() {
+    let mut manifest = manifest(&["recreated-containers"]);
+    manifest.overrides = "system=compose:x.yml".parse().unwrap();
+    let result = audit(&manifest, |key| {
+        run(|run| {
+            run.totals.lost_acked = Some(u64::from(key.incident == "recreated-containers"));
+            run.facts.volatile_data = volatile_data(true);
+        })
+    });
+    assert!(!result.changes.contains(&Change::Volumes));
+    let fix = headline(&manifest, &result).fix;
+    assert_contains(&fix, "try a named volume at /data in a (not verified)");
+    assert_contains(&fix, "erases the present data of a");
+}
+
+#[test]
 fn a_missing_volume_is_in_the_fix_and_in_the_override() {
     let mut manifest = manifest(&["recreated-containers"]);
     manifest.overrides = "system=compose:x.yml".parse().unwrap();

@@ -126,7 +126,7 @@ fn permitted_effects(ledger: &Ledger, manifest: &SoakManifest) -> String {
     }));
     let list = and_list(&effects);
     let text = if manifest.weakens_settings() {
-        format!("Under settings or faults that the soak chose to provoke it, {list}")
+        format!("It also tried weak settings and harsh faults on purpose. With those, {list}")
     } else if results.contains_key(&Outcome::Permitted(Effect::Loss)) {
         format!("{list}, which your settings permit. To fail on any loss, add --strict")
     } else {

@@ -470,7 +470,7 @@ fn a_soak_that_found_nothing_new_ends_with_a_pass_and_no_fix() {
         "System:  builtin.\n\n  - Known, in 1 run: KAFKA-17754. https://issues.apache.org/jira/browse/KAFKA-17754\n\
          \n\
          PASSED: No new bug in 3 runs, with 6 faults.\n\
-         It saw 1 known bug. Under settings or faults that the soak chose to provoke it, 1 run lost records.\n\
+         It saw 1 known bug. It also tried weak settings and harsh faults on purpose. With those, 1 run lost\nrecords.\n\
          Report:  results/x/summary.html\n"
     );
 }
