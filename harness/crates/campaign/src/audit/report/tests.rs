@@ -393,6 +393,7 @@ fn an_optional_change_is_shown_as_a_variable_of_the_compose_file() {
 #[test]
 fn a_volume_that_was_not_verified_comes_with_the_warning_too() {
     let mut manifest = manifest(&["recreated-containers"]);
+    manifest.reruns = false;
     manifest.overrides = "system=compose:x.yml".parse().unwrap();
     let result = audit(&manifest, |key| {
         run(|run| {
