@@ -96,7 +96,7 @@ pub fn read_file(
 fn require_kafka(given: &Overrides) -> Result<(), UsageError> {
     if given.contains(Key::Simulate) {
         return Err(usage_error(
-            "--simulate does not apply to the audit of a copy; remove it",
+            "--simulate does not apply to a broker's file or a live cluster, whose settings are tested on a real Kafka; remove it, or give the settings as options, as in --acks 1 --min-insync 2",
         ));
     }
     if given.contains(Key::System) && !given.options().system.properties.may_be_kafka {

@@ -68,7 +68,7 @@ fn require_broker(config: &Config) -> Result<(), UsageError> {
     let is_of_broker = |name: &str| families.split(' ').any(|family| name.starts_with(family));
     if !config.names().any(is_of_broker) {
         return Err(usage_error(
-            "it has no setting of a Kafka broker, such as default.replication.factor=3; name a server.properties",
+            "it has no setting of a Kafka broker, such as default.replication.factor=3; name a server.properties, and give the file of a client with --client-config",
         ));
     }
     Ok(())

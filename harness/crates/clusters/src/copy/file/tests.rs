@@ -246,6 +246,7 @@ fn bad_input_gets_an_error_that_says_where_it_is() {
     let kafka = |spec| resource("Kafka", "a", spec);
     for (name, text, expected) in [
         (PROPERTIES, String::new(), "no setting of a Kafka broker"),
+        (PROPERTIES, "acks=1".into(), "with --client-config"),
         (
             PROPERTIES,
             "bootstrap.servers=a:1".into(),
