@@ -94,7 +94,7 @@ impl fmt::Display for TestedSystem {
             self.systems_sentence(),
             text_if(
                 self.has_built_in_broker(),
-                "The built-in broker is part of plimsoll, and is not Kafka.",
+                "The built-in broker is not Kafka, whose downtimes and speeds differ.",
             ),
             self.libraries_sentence(),
         ];

@@ -419,7 +419,7 @@ fn a_loss_names_the_failure_before_its_cause_and_says_that_it_was_not_kafka() {
         "built-in broker (not Kafka)",
         "Scenario: A leader crashes.",
         "<dt>Cause</dt>",
-        "is part of plimsoll, and is not Kafka.",
+        "is not Kafka, whose downtimes and speeds differ.",
         "A partition, such as log-0, is",
     ];
     assert_contains(&page, &parts);

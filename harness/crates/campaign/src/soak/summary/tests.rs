@@ -102,7 +102,7 @@ fn the_system_is_worded_like_that_of_a_run() {
     assert_eq!(
         headline(&ledger, &manifest, Phase::Finished).system,
         "built-in broker 0.1.0, with acks=all. \
-         The built-in broker is part of plimsoll, and is not Kafka. \
+         The built-in broker is not Kafka, whose downtimes and speeds differ. \
          The client library is sarama 1.45. \
          A known bug was enabled with --bug truncate-to-hw."
     );
