@@ -5,7 +5,7 @@
 //! therefore forwards those invocations to [`plimsoll::Test::main`].
 
 #[macro_use]
-extern crate plimsoll_report;
+extern crate plimsoll_console;
 
 mod args;
 mod broker;

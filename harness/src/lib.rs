@@ -15,7 +15,7 @@
 //! `docs/tutorial/test-your-own-system.md` walks through `examples/redis_set.rs`.
 
 #[macro_use]
-extern crate plimsoll_report;
+extern crate plimsoll_console;
 
 mod api;
 mod check;
@@ -24,8 +24,8 @@ mod convert;
 mod doctor;
 mod walkthrough;
 
+use plimsoll_console::say;
 use plimsoll_engine::{exit, usage};
-use plimsoll_report::say;
 
 pub use nix::sys::signal::Signal;
 pub use plimsoll_checkers::history::{History, Operation};

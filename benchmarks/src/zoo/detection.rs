@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use nix::time::{ClockId, clock_gettime};
 use plimsoll_broker::core::bugs::BugInfo;
-use plimsoll_campaign::driver::{Pool, SimulatedTest};
 use plimsoll_checkers::quantile;
+use plimsoll_driver::{Pool, SimulatedTest};
 
 use super::runner::{Runner, prepare_search};
 

@@ -1,7 +1,7 @@
 //! Runs the broker with no bug enabled, where no run may report a violation.
 
-use plimsoll_campaign::driver::Pool;
 use plimsoll_checkers::Validity;
+use plimsoll_driver::Pool;
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::Outcome;
 

@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use plimsoll_campaign::driver::{Pool, SimulatedTest, default_jobs, interrupt_flag, run_child};
-use plimsoll_campaign::soak::with_search_defaults;
 use plimsoll_checkers::StoredVerdict;
+use plimsoll_driver::{Pool, SimulatedTest, default_jobs, interrupt_flag, run_child};
+use plimsoll_soak::with_search_defaults;
 use plimsoll_spec::options::{Overrides, Setting};
 
 /// The output directory and interrupt flag that all runs share.

@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::str::from_utf8;
 
-use plimsoll_campaign::fuzzing::{parse_corpus, parse_soak_log, parse_suite};
 use plimsoll_clusters::parse_docker_inspect;
+use plimsoll_engine::disk_evidence::DiskEvidence;
 use plimsoll_engine::run_dir::parse_manifest;
 use plimsoll_engine::session::NodeReport;
-use plimsoll_report::evidence::DiskEvidence;
+use plimsoll_soak::fuzzing::{parse_corpus, parse_soak_log, parse_suite};
 use plimsoll_spec::scenario::Scenario;
 use plimsoll_systems::Description;
 use plimsoll_workloads::clients::library::parse_line;

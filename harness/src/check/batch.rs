@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::Validity;
+use plimsoll_console::escape::{printable, printable_json};
+use plimsoll_console::text::{join, text_if};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::Outcome;
-use plimsoll_report::escape::{printable, printable_json};
-use plimsoll_report::text::{join, text_if};
 use plimsoll_spec::options::Format;
 use serde_json::{Value as Json, json};
 
@@ -33,7 +33,7 @@ pub(super) fn command(args: &CheckArgs, files: &[PathBuf]) -> Exit {
             *outcomes.entry(result.outcome).or_insert(0) += 1;
         }
         match args.format {
-            Format::Human | Format::Full => plimsoll_report::say_result!("{}", line(file, result)),
+            Format::Human | Format::Full => plimsoll_console::say_result!("{}", line(file, result)),
             Format::Json => {
                 if let Err(exit) = print_json(&json_line(file, result.map(|result| result.output)))
                 {
@@ -43,7 +43,7 @@ pub(super) fn command(args: &CheckArgs, files: &[PathBuf]) -> Exit {
         }
     }
     if args.format != Format::Json {
-        plimsoll_report::say_result!("{}", summary(&outcomes, files.len()));
+        plimsoll_console::say_result!("{}", summary(&outcomes, files.len()));
     }
     worst(&exits)
 }

@@ -11,11 +11,12 @@ use plimsoll_checkers::models::{
 use plimsoll_checkers::{
     AnyVerdict, Checker, LogChecker, ModelChecker, Timeline, check_all, workload_checker,
 };
+use plimsoll_console::Screen;
+use plimsoll_console::escape::printable;
+use plimsoll_console::progress::Activity;
+use plimsoll_engine::disk_evidence;
 use plimsoll_engine::run_dir;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_report::escape::printable;
-use plimsoll_report::progress::Activity;
-use plimsoll_report::{Screen, evidence};
 use plimsoll_spec::options::Format;
 
 use super::args::CheckArgs;
@@ -58,7 +59,7 @@ pub fn verify_run_dir(file: &Path) -> Result<Vec<PathBuf>, UsageError> {
     if file.as_os_str() == "-" {
         Ok(Vec::new())
     } else {
-        run_dir::verify(file, evidence::FILE)
+        run_dir::verify(file, disk_evidence::FILE)
     }
 }
 
@@ -70,9 +71,8 @@ pub(super) fn check_in_memory(args: &CheckArgs, file: &Path) -> Result<CheckedHi
         .map_err(error::malformed(file))?;
     let verdict = verdict(args, file, history, selection)?;
     let disks = match (&verdict, evidence_dir(file)) {
-        (AnyVerdict::Log(_), Some(dir)) => {
-            evidence::DiskEvidence::load(&dir).map_err(|error| UsageError(error.to_string()))?
-        }
+        (AnyVerdict::Log(_), Some(dir)) => disk_evidence::DiskEvidence::load(&dir)
+            .map_err(|error| UsageError(error.to_string()))?,
         _ => None,
     };
     Ok(CheckedHistory {

@@ -17,9 +17,9 @@ mod streaming;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use plimsoll_console::Screen;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_report::Screen;
 use plimsoll_spec::options::Format;
 
 use self::output::print_json;

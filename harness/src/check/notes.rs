@@ -2,8 +2,8 @@
 
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::models::{FailedCas, Model, ModelSelection, SettingSource as Source};
-use plimsoll_report::escape::printable_json;
-use plimsoll_report::numbers;
+use plimsoll_console::escape::printable_json;
+use plimsoll_console::numbers;
 use plimsoll_report::render::layout::paragraph;
 use serde_json::{Map, Value as Json, json};
 

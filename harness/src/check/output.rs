@@ -5,10 +5,11 @@ use std::path::Path;
 
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::{AnyVerdict, Validity};
+use plimsoll_console::Screen;
+use plimsoll_console::text::{join, text_if};
+use plimsoll_engine::disk_evidence::DiskEvidence;
 use plimsoll_engine::exit::Exit;
-use plimsoll_report::evidence::DiskEvidence;
-use plimsoll_report::text::{join, text_if};
-use plimsoll_report::{Outcome, RunMeta, RunReport, Screen};
+use plimsoll_report::{Outcome, RunMeta, RunReport};
 use plimsoll_spec::options::Format;
 
 use super::args::CheckArgs;

@@ -12,9 +12,10 @@ use plimsoll_checkers::key_value::is_store;
 use plimsoll_checkers::models::{Model, ModelSelection, SettingSource as Source};
 use plimsoll_checkers::stream::{Accuracy, LogStream, StreamReader, check_lines};
 use plimsoll_checkers::{evaluate, workload_checker};
+use plimsoll_console::text::text_if;
+use plimsoll_engine::disk_evidence;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_report::text::text_if;
-use plimsoll_report::{evidence, unmeasured_by_stream};
+use plimsoll_report::unmeasured_by_stream;
 
 use super::args::CheckArgs;
 use super::error;
@@ -35,7 +36,7 @@ pub(super) fn run(args: &CheckArgs, file: &Path) -> Result<Option<CheckedHistory
         Ok(None)
     } else if args.stream || is_large(&path) {
         check_file(args, file, Accuracy::VerdictOnly)
-    } else if evidence_dir(file).is_some_and(|dir| dir.join(evidence::FILE).exists()) {
+    } else if evidence_dir(file).is_some_and(|dir| dir.join(disk_evidence::FILE).exists()) {
         Ok(None)
     } else {
         // The full checker reports any error.
@@ -98,7 +99,8 @@ fn check_file(
     let mut verdict = evaluate(findings, &args.guarantees(&history)?);
     if accuracy == Accuracy::VerdictOnly {
         verdict.unmeasured = unmeasured_by_stream(&verdict, has_observations);
-        let has_disks = evidence_dir(file).is_some_and(|dir| dir.join(evidence::FILE).exists());
+        let has_disks =
+            evidence_dir(file).is_some_and(|dir| dir.join(disk_evidence::FILE).exists());
         verdict.unmeasured.extend(has_disks.then_some("disks"));
     }
     let caveat = "Checked in streaming mode: recovery from faults was not measured.\n";

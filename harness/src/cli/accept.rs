@@ -21,6 +21,6 @@ pub struct AcceptArgs {
 
 impl AcceptArgs {
     pub fn run(self) -> anyhow::Result<Exit> {
-        plimsoll_campaign::soak::accept(&self.soak, &self.findings, self.accepted)
+        plimsoll_soak::accept(&self.soak, &self.findings, self.accepted)
     }
 }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use plimsoll_campaign::audit::{self, AuditOptions, Thresholds};
+use plimsoll_audit::{AuditOptions, Thresholds};
 use plimsoll_clusters::announce_project;
 use plimsoll_clusters::copy::{self, LocalCopy};
 use plimsoll_engine::duration::{Duration, parse_duration};
@@ -116,7 +116,7 @@ impl AuditArgs {
     fn execute(self, file: Option<&Path>, given: Overrides) -> anyhow::Result<Exit> {
         let format = given.options().format;
         if let Some(dir) = self.resume {
-            return audit::resume(&dir, format);
+            return plimsoll_audit::resume(&dir, format);
         }
         let (notes, overrides, settings_file) =
             match local_copy(file, &given, self.like_topic.as_deref())? {
@@ -128,7 +128,7 @@ impl AuditArgs {
                     (Vec::new(), announce_project(given)?, None)
                 }
             };
-        let default_max_lost = audit::default_max_lost(&overrides.options());
+        let default_max_lost = plimsoll_audit::default_max_lost(&overrides.options());
         let options = AuditOptions {
             overrides,
             incidents: self.incident,
@@ -144,6 +144,6 @@ impl AuditArgs {
             notes,
             settings_file,
         };
-        audit::run(options, format)
+        plimsoll_audit::run(options, format)
     }
 }

@@ -1,7 +1,7 @@
 //! `plimsoll cap`.
 
 use clap::Args;
-use plimsoll_campaign::cap::{self, CapOptions, Scheme};
+use plimsoll_cap::{CapOptions, Scheme};
 use plimsoll_engine::exit::Exit;
 
 use plimsoll_engine::usage::{UsageError, usage_error};
@@ -56,7 +56,7 @@ impl CapArgs {
             shared,
             test,
         };
-        super::index::indexed(&options.test.out, || cap::run(&options))
+        super::index::indexed(&options.test.out, || plimsoll_cap::run(&options))
     }
 }
 

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use plimsoll_campaign::compare::{self, CompareOptions};
-use plimsoll_campaign::driver::Shard;
 use plimsoll_clusters::announce_project;
+use plimsoll_compare::CompareOptions;
+use plimsoll_driver::Shard;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_spec::options::Key;
@@ -59,7 +59,7 @@ impl CompareArgs {
         }
         let dir = options.resume.as_deref();
         super::index::indexed_at(dir, &options.matrix.last().options().out, || {
-            compare::run(&options)
+            plimsoll_compare::run(&options)
         })
     }
 

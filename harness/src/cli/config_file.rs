@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
+use plimsoll_audit::FAULT_OPTIONS;
 use plimsoll_broker::small_file;
-use plimsoll_campaign::audit::FAULT_OPTIONS;
-use plimsoll_campaign::soak::SUITE_KEYS;
 use plimsoll_engine::usage::{UsageError, unreadable};
+use plimsoll_soak::SUITE_KEYS;
 use plimsoll_spec::options::config_names::nearest_name;
 use plimsoll_spec::options::{CONFIG_FILE, Entry, Key, Matrix, Overrides, Setting, Table};
 

@@ -37,7 +37,7 @@ impl Cli {
             Command::Accept(args) => args.run(),
             Command::Merge(args) => args.run(),
             Command::Index(args) => args.run(),
-            Command::Status(args) => plimsoll_campaign::status::run(args.dir, args.follow),
+            Command::Status(args) => plimsoll_results::status::run(args.dir, args.follow),
             Command::List(args) => args.run(),
             Command::Doctor(args) => doctor::doctor(&args),
             Command::Scenario(args) => args.run(options, |given| test(given, components)),

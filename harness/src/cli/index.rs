@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use anyhow::ensure;
 use clap::Args;
 
-use plimsoll_campaign::index;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::UsageError;
+use plimsoll_results::index;
 
-use plimsoll_report::numbers::counted;
+use plimsoll_console::numbers::counted;
 
 /// Arguments of `plimsoll index`.
 #[derive(Debug, Args)]

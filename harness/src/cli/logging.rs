@@ -19,7 +19,7 @@ pub fn init(verbosity: u8) {
             .ok()
     });
     let output = fmt::layer()
-        .with_writer(|| plimsoll_report::say::Stderr)
+        .with_writer(|| plimsoll_console::say::Stderr)
         .with_ansi(false)
         .with_timer(fmt::time::uptime());
     let _already_installed = tracing_subscriber::registry()

@@ -25,7 +25,7 @@ pub struct MergeArgs {
 impl MergeArgs {
     pub fn run(self) -> anyhow::Result<Exit> {
         super::index::indexed(&self.out, || {
-            plimsoll_campaign::merge::run(&self.dirs, &self.out, self.format)
+            plimsoll_results::merge::run(&self.dirs, &self.out, self.format)
         })
     }
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Arg, Command};
-use plimsoll_campaign::audit::{all_incident_names, incident_names};
+use plimsoll_audit::{all_incident_names, incident_names};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_spec::options::config_names::{nearest_name, unknown_name};
 use plimsoll_spec::scenario::bundled_names;

@@ -1,7 +1,7 @@
 //! Generates `docs/reference/cli.md` from the clap definitions and checks that it is current.
 
 use clap::{Arg, Command};
-use plimsoll_report::text::and_list;
+use plimsoll_console::text::and_list;
 use plimsoll_spec::options::Key;
 
 use super::args::SET;

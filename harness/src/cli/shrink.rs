@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use plimsoll_campaign::shrink::{self, ShrinkOptions};
 use plimsoll_engine::exit::Exit;
+use plimsoll_shrink::ShrinkOptions;
 
 use super::args::OptionArgs;
 use super::values::{count_up_to, parse_budget};
@@ -42,6 +42,8 @@ impl ShrinkArgs {
             real_runs: self.real.then_some(self.runs),
             shared: options.overrides()?,
         };
-        super::index::indexed(&options.shared.options().out, || shrink::run(&options))
+        super::index::indexed(&options.shared.options().out, || {
+            plimsoll_shrink::run(&options)
+        })
     }
 }

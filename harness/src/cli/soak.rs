@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use plimsoll_campaign::driver::Shard;
-use plimsoll_campaign::soak::{self, SOAK_OPTIONS, SoakOptions, Suite};
 use plimsoll_clusters::plan_copy;
+use plimsoll_driver::Shard;
 use plimsoll_engine::exit::Exit;
+use plimsoll_soak::{SOAK_OPTIONS, SoakOptions, Suite};
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
 use super::args::OptionArgs;
@@ -87,7 +87,7 @@ impl SoakArgs {
         super::index::indexed_at(
             options.resume.as_deref(),
             &options.test.options().out,
-            || soak::run(&options),
+            || plimsoll_soak::run(&options),
         )
     }
 }
@@ -115,8 +115,8 @@ fn without_own_faults(options: &OptionArgs<'_>) -> anyhow::Result<Overrides> {
     let test = options.overrides()?;
     let flags = options.flags()?.last();
     let is_own = |key: &Key| !flags.contains(*key) && test.get(*key) == options.defaults.get(*key);
-    Ok(if soak::FAULT_OPTIONS.iter().all(is_own) {
-        test.without(&soak::FAULT_OPTIONS)
+    Ok(if plimsoll_soak::FAULT_OPTIONS.iter().all(is_own) {
+        test.without(&plimsoll_soak::FAULT_OPTIONS)
     } else {
         test
     })

@@ -1,7 +1,7 @@
 //! Builds the command tree of a program: its subcommands, their test options and the grouped help.
 
 use clap::{Command, CommandFactory};
-use plimsoll_campaign::audit::FAULT_OPTIONS;
+use plimsoll_audit::FAULT_OPTIONS;
 use plimsoll_clusters::{WATCH_OPTIONS, capabilities};
 use plimsoll_run::Components;
 use plimsoll_spec::UP_OPTIONS;

@@ -15,8 +15,8 @@ use std::net::SocketAddr;
 
 use anyhow::anyhow;
 use clap::Args;
+use plimsoll_console::escape::printable;
 use plimsoll_engine::exit::Exit;
-use plimsoll_report::escape::printable;
 
 /// Arguments of `plimsoll doctor`.
 #[derive(Clone, Debug, Args)]

@@ -12,8 +12,8 @@ mod script;
 mod synchronous;
 
 use anyhow::Context;
+use plimsoll_console::say_result;
 use plimsoll_engine::exit::Exit;
-use plimsoll_report::say_result;
 
 use self::script::Script;
 

@@ -5,9 +5,9 @@ use anyhow::ensure;
 use plimsoll_broker::core::ids::NodeId;
 use plimsoll_broker::core::messages::ReadLevel;
 use plimsoll_broker::core::messages::RegisterOperation::{self, Cas, Read, Write};
-use plimsoll_report::Screen;
+use plimsoll_console::Screen;
+use plimsoll_console::say_result;
 use plimsoll_report::render::layout::paragraph;
-use plimsoll_report::say_result;
 use plimsoll_spec::options::ModeChoice;
 
 use super::cluster::{Outcome, RegisterCluster};

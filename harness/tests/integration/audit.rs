@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use plimsoll_campaign::audit::incident_names;
+use plimsoll_audit::incident_names;
 use serde_json::{Value, json};
 
 use crate::binary::{assert_exit_code, printed, send_signal, stdout_json};

@@ -5,8 +5,8 @@
 use std::fs;
 use std::process::Output;
 
+use plimsoll_console::numbers::{count, outage_ms};
 use plimsoll_report::figures::LossFigure;
-use plimsoll_report::numbers::{count, outage_ms};
 use plimsoll_report::{Effect, Outcome, index};
 use serde_json::Value;
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use plimsoll_report::numbers::after_ms;
+use plimsoll_console::numbers::after_ms;
 use serde_json::{Value, json};
 
 use crate::audit::{audit, incident};

@@ -5,7 +5,7 @@ import sys
 import time
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "crates/systems/src/client_library/confluent-kafka"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "adapters/confluent-kafka"))
 import adapter
 from confluent_kafka import OFFSET_BEGINNING, KafkaError, KafkaException, TopicPartition
 

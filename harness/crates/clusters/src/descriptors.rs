@@ -2,7 +2,7 @@
 //! mistaken for unresponsive nodes.
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
-use plimsoll_report::numbers::count;
+use plimsoll_console::numbers::count;
 
 use plimsoll_spec::options::Options;
 

@@ -5,7 +5,7 @@
 //! [`Capabilities`](plimsoll_spec::Capabilities).
 
 #[macro_use]
-extern crate plimsoll_report;
+extern crate plimsoll_console;
 
 mod cluster;
 mod command_config;

@@ -10,6 +10,13 @@ pub use self::role::NodeRole;
 use crate::session::NodeReport;
 use crate::system::NodeSpec;
 
+/// The name of the timeout of plimsoll's own producer.
+pub const RAW_PRODUCER_TIMER: &str = "raw producer timeout";
+/// The name of the timeout of plimsoll's own consumer.
+pub const RAW_CONSUMER_TIMER: &str = "raw consumer timeout";
+/// The name of the timeout of plimsoll's own key-value client.
+pub const RAW_CLIENT_TIMER: &str = "raw client timeout";
+
 /// Sends a workload's requests to a node.
 ///
 /// The engine opens one connection for each pair of logical client and node, and uses it for one

@@ -6,9 +6,10 @@
 //! virtual time against the simulated broker.
 
 #[macro_use]
-extern crate plimsoll_report;
+extern crate plimsoll_console;
 
 mod client;
+pub mod disk_evidence;
 pub mod duration;
 pub mod enter;
 pub mod exit;
@@ -25,6 +26,8 @@ pub mod system;
 pub mod tasks;
 pub mod usage;
 
-pub use client::{Client, ClientError, NodeRole};
+pub use client::{
+    Client, ClientError, NodeRole, RAW_CLIENT_TIMER, RAW_CONSUMER_TIMER, RAW_PRODUCER_TIMER,
+};
 pub use session::Workload;
 pub use system::System;

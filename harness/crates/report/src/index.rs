@@ -10,9 +10,9 @@ use std::path::Path;
 use maud::{Markup, PreEscaped, html};
 use serde::{Deserialize, Serialize};
 
-use crate::escape::printable_json;
 use crate::outcome::Outcome;
 use crate::render::html::{page, status_class};
+use plimsoll_console::escape::printable_json;
 
 /// The name of the page.
 pub const FILE: &str = "index.html";

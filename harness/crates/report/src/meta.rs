@@ -3,8 +3,8 @@
 use plimsoll_checkers::guarantees::Flush;
 use plimsoll_checkers::history::{Header, History, Setup};
 
-use crate::evidence::DiskEvidence;
 use crate::setting_labels::{ACKS, MIN_INSYNC, REPLICATION_FACTOR};
+use plimsoll_engine::disk_evidence::DiskEvidence;
 
 /// The configuration, environment and location of a run.
 #[derive(Debug, Clone, Default)]

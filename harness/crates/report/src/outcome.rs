@@ -11,7 +11,7 @@ use plimsoll_checkers::{Anomaly, AnyVerdict, Validity};
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::text::capitalize;
+use plimsoll_console::text::capitalize;
 
 /// The color and icon of a result, or of an item in a report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,8 +4,8 @@ use plimsoll_checkers::history::{ExpectedLoss, ScenarioSummary};
 use plimsoll_checkers::{LogVerdict, Validity};
 
 use crate::document::{Item, Status};
-use crate::numbers::counted;
-use crate::text::was_or_were;
+use plimsoll_console::numbers::counted;
+use plimsoll_console::text::was_or_were;
 
 /// States whether the run had the expected loss, if the scenario specifies one.
 pub(crate) fn result(scenario: &ScenarioSummary, verdict: &LogVerdict) -> Option<Item> {

@@ -3,9 +3,9 @@
 use maud::{Markup, html};
 
 use crate::document::Block;
-use crate::numbers::{count, counted};
 use crate::outcome::{Outcome, Status};
 use crate::render::html::status_class;
+use plimsoll_console::numbers::{count, counted};
 
 /// The styles that a page with this chart needs.
 pub const STYLESHEET: &str = include_str!("../assets/soak.css");

@@ -16,8 +16,8 @@ use plimsoll_checkers::{
 use serde::{Deserialize, Serialize};
 
 use crate::figures::Figures;
-use crate::numbers::sum_measured;
 use crate::outcome::{Effect, Outcome};
+use plimsoll_console::numbers::sum_measured;
 
 /// What a run found and what it cost. A measurement that is `None` was not made.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::text::{and_list, join, text_if};
+use plimsoll_console::text::{and_list, join, text_if};
 
 /// The start of the built-in broker's name, which its version follows.
 const BUILT_IN_BROKER: &str = "built-in broker";

@@ -3,23 +3,17 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers::history::ChangedTimer;
+use plimsoll_engine::{RAW_CLIENT_TIMER, RAW_CONSUMER_TIMER, RAW_PRODUCER_TIMER};
 use serde::{Deserialize, Serialize};
 
 use crate::document::Block;
-use crate::numbers::duration_ms;
-use crate::text::{group, join, text_if};
+use plimsoll_console::numbers::duration_ms;
+use plimsoll_console::text::{group, join, text_if};
 
 /// The number of timers that a summary names.
 const SUMMARY_MAX: usize = 4;
 /// Parts of the names of Kafka's settings that decide most of a failover's duration.
 const DECISIVE_SETTINGS: [&str; 3] = ["session.timeout", "lag.time", "request.timeout"];
-
-/// The name of the timeout of plimsoll's own producer.
-pub const RAW_PRODUCER_TIMER: &str = "raw producer timeout";
-/// The name of the timeout of plimsoll's own consumer.
-pub const RAW_CONSUMER_TIMER: &str = "raw consumer timeout";
-/// The name of the timeout of plimsoll's own key-value client.
-pub const RAW_CLIENT_TIMER: &str = "raw client timeout";
 
 /// The non-default timers of one or more runs, without duplicates and with the decisive ones first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use plimsoll_clusters::INSTANCE_LOG_DIR;
-use plimsoll_report::secret::is_secret;
+use plimsoll_console::secret::is_secret;
 use plimsoll_spec::options::{MAX_IN_FLIGHT, Options, producer_config};
 use plimsoll_workloads::group::CallsSubject;
 use serde::{Deserialize, Serialize};

@@ -6,13 +6,15 @@ use std::io::Write;
 use anyhow::Context;
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::{AnyVerdict, Checker, LogVerdict, Validity};
+use plimsoll_console::Screen;
+use plimsoll_console::say;
+use plimsoll_console::text::join;
+use plimsoll_engine::disk_evidence::DiskEvidence;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::journal::{read_history, replace_header};
 use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::runner::real::stop;
-use plimsoll_report::evidence::DiskEvidence;
-use plimsoll_report::text::join;
-use plimsoll_report::{Outcome, RunMeta, RunReport, Screen, say};
+use plimsoll_report::{Outcome, RunMeta, RunReport};
 use plimsoll_spec::options::Format;
 
 use crate::context::Run;
@@ -107,7 +109,7 @@ fn publish(
     match run.options.format {
         Format::Json => {
             let json = report.json();
-            plimsoll_report::progress::suspend(|| writeln!(std::io::stdout(), "{json}"))
+            plimsoll_console::progress::suspend(|| writeln!(std::io::stdout(), "{json}"))
                 .context("writing the verdict to stdout")?;
         }
         // The responses of `plimsoll up` are on stdout.

@@ -13,11 +13,11 @@ use plimsoll_checkers::clients::{describe_control_runs, learn_control_runs};
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::pipeline::{ControlRuns, Join};
 use plimsoll_clusters::{capabilities, random_seed, resolve};
+use plimsoll_console::progress::Activity;
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::journal::read_history;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::usage::{UsageError, unsupported};
-use plimsoll_report::progress::Activity;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{FaultSet, Key, Options, Overrides, Setting};
 

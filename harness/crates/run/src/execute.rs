@@ -4,6 +4,8 @@ use std::path::Path;
 
 use anyhow::anyhow;
 use plimsoll_clusters::{Effective, OpenRequest, Opened, ResolvedSystem, capabilities, open};
+use plimsoll_console::progress::Activity;
+use plimsoll_console::secret;
 use plimsoll_engine::enter::launch;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::panics::catch_panic;
@@ -11,8 +13,6 @@ use plimsoll_engine::usage::NotApplicable;
 use plimsoll_nemesis::faults::{FaultKind, Need};
 use plimsoll_nemesis::lab::{Stage, stage};
 use plimsoll_proxy::HostPorts;
-use plimsoll_report::progress::Activity;
-use plimsoll_report::secret;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Key, Overrides};
 use plimsoll_systems::{Description, Protocol};

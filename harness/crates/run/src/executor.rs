@@ -4,11 +4,11 @@ use std::time::Instant;
 
 use anyhow::{Context, ensure};
 use plimsoll_clusters::{Cluster, Effective, Execution, random_seed};
+use plimsoll_console::progress::Activity;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::journal::Recorder;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::{LiveChecker, RunOutcome};
-use plimsoll_report::progress::Activity;
 use plimsoll_spec::RunSpec;
 
 use crate::components::{Components, WorkloadFactory};

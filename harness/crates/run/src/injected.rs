@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers::FaultWindow;
 use plimsoll_checkers::history::FaultEffect;
+use plimsoll_console::text::{capitalize, join, sentence};
 use plimsoll_nemesis::faults::{FaultKind, RequestAction, TargetRole};
-use plimsoll_report::text::{capitalize, join, sentence};
 use serde::{Deserialize, Serialize};
 
 /// A run with random faults can have thousands.

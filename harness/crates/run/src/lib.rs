@@ -5,7 +5,7 @@
 //! memory, for searches.
 
 #[macro_use]
-extern crate plimsoll_report;
+extern crate plimsoll_console;
 
 mod child;
 mod client_facts;

@@ -1,13 +1,13 @@
-//! Describes a run in the [status line](plimsoll_report::progress).
+//! Describes a run in the [status line](plimsoll_console::progress).
 
 use std::time::Duration;
 
 use plimsoll_clusters::Effective;
+use plimsoll_console::numbers::{count, counted};
+use plimsoll_console::progress::Activity;
+use plimsoll_console::text::text_if;
 use plimsoll_engine::runner::real::Watcher;
 use plimsoll_engine::session::{Driver, Phase, Stats, UNTIL_STOPPED_MS};
-use plimsoll_report::numbers::{count, counted};
-use plimsoll_report::progress::Activity;
-use plimsoll_report::text::text_if;
 
 /// Shows the phase and the counts of a run until it is dropped.
 pub struct Progress {

@@ -1,5 +1,6 @@
 //! Formats the settings of a run for its report.
 
+use plimsoll_console::text::and_list;
 use plimsoll_engine::system::{Layout, NodeSpec, Sites};
 use plimsoll_nemesis::disk::DiskConfig;
 use plimsoll_nemesis::faults::Plane;
@@ -7,7 +8,6 @@ use plimsoll_report::setting_labels::{
     ACKS, CLIENT, CLUSTER_DEFAULTS, LIKE_TOPIC, MIN_INSYNC, MODE, NODES, READS, REPLICATION_FACTOR,
     SITE_LATENCY,
 };
-use plimsoll_report::text::and_list;
 use plimsoll_spec::options::{JAVA_RETRIES, Key, Options, Setting};
 use plimsoll_spec::scenario::Scenario;
 use plimsoll_systems::SystemChoice;

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, ensure};
+use plimsoll_console::progress::Activity;
 use plimsoll_engine::system::die_with_thread;
-use plimsoll_report::progress::Activity;
 
 use crate::cache;
 

@@ -1,7 +1,7 @@
 //! The bundled systems: TOML descriptions, Apache Kafka, client libraries and their downloads.
 
 #[macro_use]
-extern crate plimsoll_report;
+extern crate plimsoll_console;
 
 mod broker_config;
 mod bundled;

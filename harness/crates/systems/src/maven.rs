@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
 use nix::unistd::{User, geteuid};
-use plimsoll_report::progress::Activity;
+use plimsoll_console::progress::Activity;
 
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(900);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

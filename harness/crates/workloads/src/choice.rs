@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use plimsoll_report::{RAW_CLIENT_TIMER, RAW_CONSUMER_TIMER, RAW_PRODUCER_TIMER};
+use plimsoll_engine::{RAW_CLIENT_TIMER, RAW_CONSUMER_TIMER, RAW_PRODUCER_TIMER};
 
 use crate::key_value::{self, DataType};
 use crate::{log, pipeline};

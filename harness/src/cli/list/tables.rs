@@ -1,10 +1,10 @@
 //! Turns the tables that define faults, scenarios, systems and bugs into entries.
 
+use plimsoll_audit::incident_names;
 use plimsoll_broker::core::bugs::{Bug, BugInfo};
-use plimsoll_campaign::audit::incident_names;
+use plimsoll_console::text::{and_list, join, sentence};
 use plimsoll_nemesis::faults::{FaultGroup, FaultKind, OperationKind};
 use plimsoll_nemesis::registry;
-use plimsoll_report::text::{and_list, join, sentence};
 use plimsoll_spec::options::Key;
 use plimsoll_spec::scenario::{BUILT_IN, INCIDENTS, MIRROR_INCIDENTS, Scenario};
 use plimsoll_systems::SystemProperties;

@@ -3,9 +3,9 @@
 
 use std::time::{Duration, Instant};
 
-use plimsoll_report::Screen;
+use plimsoll_console::Screen;
+use plimsoll_console::say_result;
 use plimsoll_report::render::layout::paragraph;
-use plimsoll_report::say_result;
 
 use super::cluster::{Cluster, PendingSend};
 use super::replica::{Replica, table};

@@ -78,9 +78,7 @@ fn what_a_library_lacks_is_refused_before_the_cluster_starts() {
 fn the_kafkajs_adapter_refuses_a_commit_that_crossed_a_rejoin() {
     let output = Command::new("node")
         .arg(fixture_path("scripts/kafkajs_rejoin.js"))
-        .arg(fixture_path(
-            "../crates/systems/src/client_library/kafkajs/adapter.js",
-        ))
+        .arg(fixture_path("../../adapters/kafkajs/adapter.js"))
         .output();
     assert_exit_code(&output.unwrap(), 0);
 }
@@ -90,9 +88,7 @@ fn the_kafkajs_adapter_refuses_a_commit_that_crossed_a_rejoin() {
 fn the_kafkajs_adapter_does_not_take_a_bug_of_the_library_for_its_own() {
     let mut child = Command::new("node")
         .arg(fixture_path("scripts/kafkajs_bug.js"))
-        .arg(fixture_path(
-            "../crates/systems/src/client_library/kafkajs/adapter.js",
-        ))
+        .arg(fixture_path("../../adapters/kafkajs/adapter.js"))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())

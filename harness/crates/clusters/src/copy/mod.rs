@@ -17,8 +17,8 @@ mod version;
 use std::fmt;
 use std::path::Path;
 
+use plimsoll_console::numbers::counted;
 use plimsoll_engine::usage::{UsageError, usage_error};
-use plimsoll_report::numbers::counted;
 
 pub use self::file::{Patch, Resources, SettingsFile};
 use self::live::LiveCluster;

@@ -8,10 +8,10 @@ use anyhow::{Context, Result, anyhow};
 use bytes::Bytes;
 use plimsoll_broker::record::batch::{BatchError, batches, check_crc};
 use plimsoll_broker::record::compression::DecompressedBatch;
+use plimsoll_engine::disk_evidence::{DiskEvidence, DiskRecord, NodeDisk};
 use plimsoll_engine::session::key;
 use plimsoll_engine::system::{NodeSpec, System};
 use plimsoll_kafka_client::codec::number;
-use plimsoll_report::evidence::{DiskEvidence, DiskRecord, NodeDisk};
 
 /// No further segments of a node are read once it has yielded this many records.
 const RECORDS_MAX: usize = 2_000_000;

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use plimsoll_broker::simulation::Cluster;
 use plimsoll_broker::simulation::disk::Log;
+use plimsoll_engine::disk_evidence::{DiskEvidence, DiskRecord, NodeDisk};
 use plimsoll_engine::session::key;
 use plimsoll_engine::system::NodeSpec;
 use plimsoll_kafka_client::codec::number;
-use plimsoll_report::evidence::{DiskEvidence, DiskRecord, NodeDisk};
 
 /// Reads `topic` from the disk of every simulated broker.
 pub fn read(cluster: &Cluster, nodes: &[NodeSpec], topic: &str) -> DiskEvidence {

@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, anyhow, bail, ensure};
+use plimsoll_console::numbers::counted;
+use plimsoll_console::secret::redact;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_kafka_client::{Bootstrap, RemoteCluster, broker_name};
 use plimsoll_nemesis::faults::{FaultKind, TargetRole};
 use plimsoll_nemesis::inject::Nemesis;
-use plimsoll_report::numbers::counted;
-use plimsoll_report::secret::redact;
 use plimsoll_spec::options::Options;
 
 use super::commands::{

@@ -9,6 +9,7 @@ use std::sync::mpsc::{Receiver, channel};
 use anyhow::{Context, bail};
 use plimsoll_checkers::history::events::WatchEvent;
 use plimsoll_checkers::other_topics::{describe_poll, restart_warnings};
+use plimsoll_console::numbers::counted;
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::RunDir;
@@ -18,7 +19,6 @@ use plimsoll_engine::system::NodeSet;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_kafka_client::RemoteCluster;
 use plimsoll_kafka_client::monitor::TopicMonitor;
-use plimsoll_report::numbers::counted;
 use plimsoll_spec::Capabilities;
 use plimsoll_spec::options::{
     FaultSet, Format, Key, Options, Overrides, Setting, security_settings,

@@ -9,7 +9,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 pub use manifest::{FILE as MANIFEST, parse as parse_manifest, verify};
-use plimsoll_report::escape::printable_json;
+use plimsoll_console::escape::printable_json;
 pub use replace::replace;
 pub(crate) use replace::replace_with;
 

@@ -12,7 +12,7 @@ use std::sync::mpsc::{Receiver, channel};
 use std::thread::Builder;
 use std::time::Duration;
 
-use plimsoll_report::secret;
+use plimsoll_console::secret;
 
 const MAX_BYTES: u64 = 32 << 20;
 /// Kept at each end of a trimmed log.

@@ -5,8 +5,8 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::path::Path;
 
 use anstream::adapter::strip_str;
-use plimsoll_report::escape::one_line;
-use plimsoll_report::secret::hide_known;
+use plimsoll_console::escape::one_line;
+use plimsoll_console::secret::hide_known;
 
 const TAIL_LINES: usize = 15;
 const TAIL_BYTES: u64 = 64 * 1024;

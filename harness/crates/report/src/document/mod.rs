@@ -10,7 +10,7 @@ use maud::Markup;
 
 use crate::outcome::Outcome;
 pub use crate::outcome::Status;
-use crate::text::join;
+use plimsoll_console::text::join;
 pub use table::{Cell, NarrowLayout, Table};
 pub use test_suite::{TestCase, TestResult, TestSuite};
 

@@ -7,8 +7,8 @@ use plimsoll_checkers::history::events::FaultEvent;
 use plimsoll_checkers::{FaultDescription, FaultWindow};
 use serde_json::Value as Json;
 
-use crate::numbers::counted;
-use crate::text::join;
+use plimsoll_console::numbers::counted;
+use plimsoll_console::text::join;
 
 /// Returns a label such as "kill n1, n2" or "delay n1 150ms".
 pub(crate) fn fault_label(fault: &FaultWindow) -> String {

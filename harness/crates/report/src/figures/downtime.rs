@@ -9,7 +9,7 @@ use plimsoll_checkers::{
 use serde::{Deserialize, Serialize};
 
 use super::script::{Heal, MS, Script};
-use crate::numbers::{duration_ms, outage_ms, setting_ms};
+use plimsoll_console::numbers::{duration_ms, outage_ms, setting_ms};
 
 /// The longest gap between two requests that is still likely to be chance.
 const CHANCE_NS: u64 = 1000 * MS;

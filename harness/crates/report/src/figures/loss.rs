@@ -10,7 +10,7 @@ use plimsoll_checkers::{
 use serde::{Deserialize, Serialize};
 
 use super::script::{Heal, MS, Script};
-use crate::numbers::count;
+use plimsoll_console::numbers::count;
 
 const SECOND: u64 = 1_000 * MS;
 /// Records arrive at random. A pause of this many mean gaps happens by chance once in 20,000 times.

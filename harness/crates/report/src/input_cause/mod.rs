@@ -8,8 +8,8 @@ use plimsoll_checkers::cause::{CauseSummary, Life};
 use plimsoll_checkers::history::pipeline::Malformed;
 
 use crate::document::{Block, Item};
-use crate::numbers::seconds;
-use crate::text::{text_if, truncate};
+use plimsoll_console::numbers::seconds;
+use plimsoll_console::text::{text_if, truncate};
 
 /// The CSS of the figure in [`evidence`].
 pub const STYLESHEET: &str = include_str!("../../assets/sequence.css");

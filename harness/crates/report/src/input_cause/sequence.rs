@@ -8,7 +8,7 @@ use plimsoll_checkers::cause::{Life, LifeEvent, Step};
 use plimsoll_checkers::history::request_log::Reply;
 
 use super::wording;
-use crate::numbers::seconds;
+use plimsoll_console::numbers::seconds;
 
 const CLUSTER: &str = "Kafka";
 

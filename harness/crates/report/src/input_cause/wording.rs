@@ -3,7 +3,7 @@
 use plimsoll_checkers::cause::Step;
 use plimsoll_checkers::history::request_log::Reply;
 
-use crate::numbers::counted;
+use plimsoll_console::numbers::counted;
 
 /// Describes a step in the life of the input `id`. The name of any instance comes before it.
 pub(super) fn step(step: &Step, id: i64) -> String {

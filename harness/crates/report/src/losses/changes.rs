@@ -11,8 +11,8 @@ use plimsoll_checkers::timeline::{Leaders, Leadership};
 use serde::Serialize;
 
 use crate::events::{RunEvents, fault_label};
-use crate::numbers::counted;
-use crate::text::and_list;
+use plimsoll_console::numbers::counted;
+use plimsoll_console::text::and_list;
 
 /// The same change to several partitions is listed once if it happens within this time.
 const MERGE_NS: u64 = 2_000_000_000;

@@ -6,7 +6,7 @@ use plimsoll_checkers::LogVerdict;
 use plimsoll_checkers::history::{History, OpType};
 use serde::Serialize;
 
-use crate::evidence::{DiskEvidence, DiskRecord};
+use plimsoll_engine::disk_evidence::{DiskEvidence, DiskRecord};
 
 /// The maximum number of divergent offsets to list. All of them are counted.
 const MAX_DIVERGENT: usize = 1_000;

@@ -22,9 +22,9 @@ use plimsoll_checkers::{CauseKind, LogVerdict};
 use serde::Serialize;
 
 use crate::events::RunEvents;
-use crate::evidence::DiskEvidence;
 use crate::meta::is_external;
 use disks::DiskAnalysis;
+use plimsoll_engine::disk_evidence::DiskEvidence;
 
 pub(crate) use narrative::loss_events;
 pub(crate) use ranges::{LostRange, by_cause, fault_labels};

@@ -8,8 +8,8 @@ use plimsoll_checkers::{
 
 use super::recovery::Recovery;
 use crate::events::{RunEvents, summarize_faults};
-use crate::numbers::{counted, duration_ms};
-use crate::text::{join, text_if, was_or_were};
+use plimsoll_console::numbers::{counted, duration_ms};
+use plimsoll_console::text::{join, text_if, was_or_were};
 
 /// The maximum number of causes that are described.
 const MAX_CAUSES: usize = 2;

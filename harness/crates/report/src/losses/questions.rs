@@ -7,8 +7,8 @@ use plimsoll_checkers::{CauseKind, FaultEffect, FaultWindow, LogVerdict, Measure
 use serde::Serialize;
 
 use super::ranges::by_cause;
-use crate::numbers::{count, counted, outage_ms, share};
-use crate::text::{and_list, text_if};
+use plimsoll_console::numbers::{count, counted, outage_ms, share};
+use plimsoll_console::text::{and_list, text_if};
 
 #[derive(Serialize)]
 pub(crate) struct Answer {

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use plimsoll_checkers::{CauseKind, FaultWindow, LossCause, LostRecord};
 
 use crate::events::fault_label;
-use crate::numbers::counted;
-use crate::text::join;
+use plimsoll_console::numbers::counted;
+use plimsoll_console::text::join;
 
 /// Consecutive offsets of one partition that have the same leader and cause.
 pub(crate) struct LostRange {

@@ -13,8 +13,8 @@ use serde::Serialize;
 
 use super::TO_FIRST_ACK;
 use crate::events::RunEvents;
-use crate::numbers::median;
-use crate::text::{join, text_if};
+use plimsoll_console::numbers::median;
+use plimsoll_console::text::{join, text_if};
 
 /// The recovery from one fault.
 #[derive(Serialize)]

@@ -5,8 +5,8 @@ use plimsoll_checkers::timeline::PartitionLeaders;
 use plimsoll_checkers::{Anomaly, FAULT_MARGIN_NS, LogVerdict};
 
 use crate::events::RunEvents;
-use crate::numbers::timestamp;
-use crate::text::{and_list, join};
+use plimsoll_console::numbers::timestamp;
+use plimsoll_console::text::{and_list, join};
 
 /// Describes the leader changes and faults before the first finding of `anomaly` in one sentence.
 ///

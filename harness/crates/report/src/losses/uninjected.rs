@@ -5,7 +5,7 @@ use plimsoll_checkers::history::events::{FaultEvent, FaultPhase};
 use serde::Serialize;
 
 use crate::events::RunEvents;
-use crate::text::join;
+use plimsoll_console::text::join;
 
 #[derive(Clone, Serialize)]
 pub(crate) struct UninjectedFault {

@@ -4,7 +4,7 @@ use std::io;
 use std::iter::repeat;
 
 use crate::document::{Cell, Table};
-use crate::escape::one_line;
+use plimsoll_console::escape::one_line;
 
 /// Renders `table` with one line per row. A spreadsheet will not evaluate any field as a formula.
 ///

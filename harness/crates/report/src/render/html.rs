@@ -10,8 +10,8 @@ use maud::{DOCTYPE, Markup, PreEscaped, Render, html};
 use crate::document::{
     Block, Cell, Document, Fact, Headline, Item, NarrowLayout, Section, Status, Table,
 };
-use crate::escape::printable;
-use crate::text::capitalize;
+use plimsoll_console::escape::printable;
+use plimsoll_console::text::capitalize;
 
 const CSS: &str = include_str!("../../assets/page.css");
 const SCRIPT: &str = include_str!("../../assets/copy.js");

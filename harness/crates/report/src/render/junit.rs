@@ -5,7 +5,7 @@ use std::io;
 use quick_junit::{NonSuccessKind, Report, TestCaseStatus};
 
 use crate::document::{TestCase, TestResult, TestSuite};
-use crate::escape::printable;
+use plimsoll_console::escape::printable;
 
 /// Renders `suites` as a report called `name`.
 ///

@@ -1,8 +1,8 @@
 //! Renders a document as GitHub Flavored Markdown, without embedded HTML.
 
 use crate::document::{Block, Cell, Document, Fact, Item, Section, Status, Table, metrics_table};
-use crate::escape::{code_block, markdown as escape, text_block};
-use crate::text::{join, text_if};
+use plimsoll_console::escape::{code_block, markdown as escape, text_block};
+use plimsoll_console::text::{join, text_if};
 
 /// Renders `document`. The headline is a second-level heading, to fit into a CI job summary.
 pub fn markdown(document: &Document) -> String {

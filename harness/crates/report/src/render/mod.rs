@@ -5,7 +5,6 @@ pub mod html;
 mod junit;
 pub mod layout;
 mod markdown;
-mod screen;
 mod terminal;
 
 pub use self::csv::csv;
@@ -13,5 +12,4 @@ pub(crate) use self::csv::write_csv;
 pub use html::html;
 pub use junit::junit;
 pub use markdown::{markdown, markdown_blocks};
-pub use screen::Screen;
 pub use terminal::{one_screen, paint, terminal, terminal_blocks};

@@ -7,10 +7,10 @@ use super::layout::{
     column_widths, fit_table, hanging_paragraph, labeled_paragraph, natural_width, paragraph,
     total_width,
 };
-use super::screen::Screen;
 use crate::document::{Block, Brief, Document, Fact, Section, Status, Table, metrics_table};
-use crate::escape::printable;
-use crate::text::{join, text_if};
+use plimsoll_console::Screen;
+use plimsoll_console::escape::printable;
+use plimsoll_console::text::{join, text_if};
 
 /// A longer word is split instead of moving its column to another part of the table.
 const MAX_WORD_CHARS: usize = 20;

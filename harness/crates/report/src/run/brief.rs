@@ -7,10 +7,10 @@ use super::log;
 use crate::document::{Block, Brief, Headline, Item};
 use crate::events::fault_label;
 use crate::figures::DowntimeFigure;
-use crate::numbers::{counted, timestamp};
 use crate::scenario;
-use crate::text::{and_list, group, join, sentence, text_if};
 use crate::timers::ChangedTimers;
+use plimsoll_console::numbers::{counted, timestamp};
+use plimsoll_console::text::{and_list, group, join, sentence, text_if};
 
 /// The most events that have a line.
 const EVENTS_MAX: usize = 8;

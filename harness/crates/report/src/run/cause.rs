@@ -5,7 +5,7 @@ use plimsoll_checkers::{CauseKind, Component, Finding, Recommendation};
 
 use super::context::Context;
 use super::findings;
-use crate::text::{join, sentence};
+use plimsoll_console::text::{join, sentence};
 
 /// The most characters that a cause quotes. A longer text is shown in full further down.
 pub(super) const MAX_QUOTED_CHARS: usize = 400;

@@ -10,11 +10,11 @@ use crate::events::RunEvents;
 use crate::figures::Figures;
 use crate::losses::{LossReport, UninjectedFault, uninjected_faults};
 use crate::meta::RunMeta;
-use crate::numbers::{counted, seconds};
 use crate::outcome::{Effect, Outcome};
 use crate::stalls::Stalls;
-use crate::text::text_if;
 use crate::timeline;
+use plimsoll_console::numbers::{counted, seconds};
+use plimsoll_console::text::text_if;
 
 pub(super) const TIMELINE: &str = "Timeline";
 

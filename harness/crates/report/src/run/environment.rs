@@ -6,9 +6,9 @@ use plimsoll_checkers::Validity;
 
 use super::context::Context;
 use crate::document::{Block, Cell, Fact, Section};
-use crate::evidence;
-use crate::numbers::count;
-use crate::text::text_if;
+use plimsoll_console::numbers::count;
+use plimsoll_console::text::text_if;
+use plimsoll_engine::disk_evidence;
 
 const HISTORY: &str = "history.jsonl.zst";
 
@@ -19,7 +19,7 @@ const FILES: [(&str, &str); 10] = [
     ("verdict", "verdict.json"),
     ("losses and findings", "lost.csv"),
     ("findings", "findings.csv"),
-    ("records on disk", evidence::FILE),
+    ("records on disk", disk_evidence::FILE),
     ("CI summary", "report.md"),
     ("CI test results", "junit.xml"),
     ("node logs", "nodes/"),
@@ -64,7 +64,7 @@ fn files(context: &Context<'_>, dir: &Path) -> Vec<Fact> {
     let is_clean = verdict.valid() == Validity::Valid && verdict.anomaly_counts().is_empty();
     // After reporting, the harness compresses the history and deletes a clean run's disk evidence.
     let will_exist = |name: &str| match name {
-        evidence::FILE if is_clean => false,
+        disk_evidence::FILE if is_clean => false,
         HISTORY if dir.join("history.jsonl").exists() => true,
         _ => dir.join(name).exists(),
     };

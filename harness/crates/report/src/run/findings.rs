@@ -11,9 +11,9 @@ use plimsoll_checkers::{
 use super::context::{Context, omission_note};
 use super::fix;
 use crate::document::{Block, Item, Section, Status, Table};
-use crate::numbers::{count, counted, seconds};
-use crate::text::{join, sentence, text_if};
 use crate::{row, witness};
+use plimsoll_console::numbers::{count, counted, seconds};
+use plimsoll_console::text::{join, sentence, text_if};
 
 pub(super) const TITLE: &str = "Findings";
 

@@ -8,7 +8,7 @@ use plimsoll_checkers::{
 use super::context::Context;
 use crate::document::Headline;
 use crate::outcome::{Effect, Outcome};
-use crate::text::{join, text_if};
+use plimsoll_console::text::{join, text_if};
 
 /// The settings that slow down the writes of a healthy cluster.
 const SLOWER_WRITES: [SaferSetting; 3] = [

@@ -8,10 +8,10 @@ use super::context::{Context, Medium};
 use super::environment::facts;
 use super::{cause, findings, fix, outage, system};
 use crate::document::{Block, Document, Fact, Headline, Section};
-use crate::numbers::{count, counted, duration_ms};
 use crate::outcome::{Effect, Outcome};
 use crate::scenario;
-use crate::text::{join, sentence, text_if};
+use plimsoll_console::numbers::{count, counted, duration_ms};
+use plimsoll_console::text::{join, sentence, text_if};
 
 /// Returns the anomaly that the result is about. It is the one that `Cause` has an example of.
 pub(super) fn main_anomaly(context: &Context<'_>) -> Option<Anomaly> {

@@ -8,8 +8,8 @@ use plimsoll_checkers::{NotTested, Validity};
 use super::cause::{MAX_QUOTED_CHARS, is_quotable};
 use super::context::Context;
 use crate::document::{Block, Headline, Item, Section};
-use crate::numbers::counted;
-use crate::text::{join, sentence, text_if};
+use plimsoll_console::numbers::counted;
+use plimsoll_console::text::{join, sentence, text_if};
 
 const AFTER_HARNESS_FAILURE: &str = "Correct this error, and repeat the run. `plimsoll doctor` \
     checks whether this machine has what a run needs.";

@@ -4,8 +4,8 @@ use plimsoll_checkers::{Latency, Totals};
 
 use crate::document::{Cell, Fact};
 use crate::figures::{DowntimeFigure, Figures};
-use crate::numbers::{NOT_MEASURED, count, duration_ms, measured, share};
-use crate::text::text_if;
+use plimsoll_console::numbers::{NOT_MEASURED, count, duration_ms, measured, share};
+use plimsoll_console::text::text_if;
 
 /// Returns a count that is highlighted unless it is zero.
 pub(super) fn problem_count(name: &str, number: Option<u64>) -> Fact {

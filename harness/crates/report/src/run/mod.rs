@@ -28,19 +28,20 @@ use serde::Serialize;
 use thiserror::Error;
 
 use crate::document::{Block, Document, Section};
-use crate::escape::printable_json;
 use crate::events::RunEvents;
 use crate::figures::Figures;
 use crate::losses::LossReport;
 use crate::meta::{RunMeta, is_external};
 use crate::outcome::{Effect, Outcome};
-use crate::render::{self, Screen};
+use crate::render;
 use crate::stalls::Stalls;
 use crate::summary::RunSummary;
 use crate::tested_system::TestedSystem;
 use crate::timeline::SmallTimeline;
 use crate::timers::ChangedTimers;
 use context::{Context, Medium};
+use plimsoll_console::Screen;
+use plimsoll_console::escape::printable_json;
 
 const FIGURE_CSS: &str = concat!(
     include_str!("../../assets/sequence.css"),

@@ -12,9 +12,9 @@ use super::metrics::{if_nonzero, problem_count};
 use super::{findings, fix, headline, inconclusive};
 use crate::document::{Block, Document, Fact, Headline, Section, Table};
 use crate::events::{fault_label, summarize_faults};
-use crate::numbers::{NOT_MEASURED, count, duration_ms, elapsed, measured, outage_ms};
-use crate::text::{join, text_if};
 use crate::{input_cause, row};
+use plimsoll_console::numbers::{NOT_MEASURED, count, duration_ms, elapsed, measured, outage_ms};
+use plimsoll_console::text::{join, text_if};
 
 pub(super) fn document(context: &Context<'_>, verdict: &ModelVerdict) -> Document {
     let mut document = Document::new(headline(context, verdict));

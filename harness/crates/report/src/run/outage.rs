@@ -7,9 +7,9 @@ use plimsoll_checkers::timeline::PartitionLeaders;
 use super::context::Context;
 use crate::document::Headline;
 use crate::events::{fault_label, halts};
-use crate::numbers::{counted, duration_ms};
 use crate::stalls::{Clients, Stall};
-use crate::text::{join, text_if};
+use plimsoll_console::numbers::{counted, duration_ms};
+use plimsoll_console::text::{join, text_if};
 
 /// Why a partition accepted no writes.
 enum Obstacle {

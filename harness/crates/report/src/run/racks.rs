@@ -6,8 +6,8 @@ use plimsoll_checkers::history::events::FollowerReads;
 
 use super::context::Context;
 use crate::document::{Block, Section};
-use crate::numbers::{count, counted};
-use crate::text::and_list;
+use plimsoll_console::numbers::{count, counted};
+use plimsoll_console::text::and_list;
 
 /// Builds the section, which is empty unless a kind of random rack fault missed a rack.
 pub(super) fn section(context: &Context<'_>) -> Section {

@@ -6,9 +6,9 @@ use plimsoll_checkers::history::events::{FaultPlan, StepDone, StepOutcome};
 use super::context::{Context, Medium, omission_note, time_link};
 use crate::document::{Block, NarrowLayout, Section, Table};
 use crate::events::fault_label;
-use crate::numbers::{duration_ms, elapsed, timestamp};
 use crate::row;
-use crate::text::{join, text_if};
+use plimsoll_console::numbers::{duration_ms, elapsed, timestamp};
+use plimsoll_console::text::{join, text_if};
 
 const TERMINAL_STEPS_MAX: usize = 16;
 const STEPS_MAX: usize = 400;

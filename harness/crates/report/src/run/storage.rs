@@ -7,9 +7,9 @@ use plimsoll_checkers::history::events::{AfterExit, NodeExit};
 
 use super::context::{Context, Medium, omission_note, time_link};
 use crate::document::{Block, Section, Table};
-use crate::numbers::{count, timestamp};
 use crate::row;
-use crate::text::text_if;
+use plimsoll_console::numbers::{count, timestamp};
+use plimsoll_console::text::text_if;
 
 /// The caveat for latencies of a run with storage faults.
 const FUSE_LATENCY_NOTE: &str = "Latency was measured through FUSE, where a sync costs a round \

@@ -10,7 +10,7 @@ use crate::setting_labels::{
     SITE_LATENCY,
 };
 use crate::tested_system::TestedSystem;
-use crate::text::text_if;
+use plimsoll_console::text::text_if;
 
 /// Returns what the header of the history says about the system.
 pub(super) fn tested(context: &Context<'_>) -> TestedSystem {

@@ -11,7 +11,7 @@ use super::context::Context;
 use super::findings::{are_consequences, component_lines};
 use crate::document::{Headline, TestCase, TestResult, TestSuite};
 use crate::outcome::{Effect, Outcome};
-use crate::text::{join, sentence};
+use plimsoll_console::text::{join, sentence};
 
 const MAX_MESSAGES: usize = 10;
 

@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use crate::document::{Block, Table};
-use crate::numbers::duration_ms;
 use crate::row;
-use crate::text::{and_list, join, text_if};
+use plimsoll_console::numbers::duration_ms;
+use plimsoll_console::text::{and_list, join, text_if};
 
 /// More partitions would make a map unreadable, and repeat the pattern of the first ones.
 pub(super) const PARTITIONS_MAX: u16 = 12;

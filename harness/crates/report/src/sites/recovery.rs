@@ -3,9 +3,9 @@
 use plimsoll_checkers::{SiteMeasures, SiteWrites};
 
 use crate::document::{Block, Section, Table};
-use crate::numbers::{NOT_MEASURED, after_ms, share};
 use crate::row;
-use crate::text::{and_list, text_if};
+use plimsoll_console::numbers::{NOT_MEASURED, after_ms, share};
+use plimsoll_console::text::{and_list, text_if};
 
 /// The writes of some clients during one fault on a site.
 #[derive(Clone, Copy, Debug)]

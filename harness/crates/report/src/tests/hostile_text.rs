@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::escape::printable;
+use plimsoll_console::escape::printable;
 
 /// Contains a formula, markup, a link, delimiters, terminal escapes and a right-to-left override.
 const HOSTILE: &str =

@@ -7,7 +7,7 @@ use super::script::Script;
 use super::*;
 use crate::events::RunEvents;
 use crate::losses::{DurationSummary, LossReport};
-use crate::numbers::{after_ms, outage_ms};
+use plimsoll_console::numbers::{after_ms, outage_ms};
 
 fn with_disks(history: &History, nodes: Value) -> RunReport<'_> {
     let disks = Some(serde_json::from_value(json!({"nodes": nodes})).unwrap());

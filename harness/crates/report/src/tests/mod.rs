@@ -15,7 +15,8 @@ use std::collections::BTreeMap;
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::{AnyVerdict, Checker, LogChecker, LogVerdict, Timeline, formats};
 
-use crate::{RunMeta, RunReport, Screen};
+use crate::{RunMeta, RunReport};
+use plimsoll_console::Screen;
 
 const GOLDEN: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),

@@ -8,7 +8,7 @@ use plimsoll_checkers::history::{History, OpType, Operation};
 
 use super::bars::{BarChart, peak};
 use super::lane::{Lane, TimeAxis};
-use crate::numbers::round_step;
+use plimsoll_console::numbers::round_step;
 
 const MAX_BINS: u64 = 90;
 const MIN_BIN_NS: u64 = 50_000_000;

@@ -3,8 +3,8 @@
 use maud::html;
 
 use super::lane::{Lane, TimeAxis, millis};
-use crate::numbers::round_step;
-use crate::text::{breakdown, join};
+use plimsoll_console::numbers::round_step;
+use plimsoll_console::text::{breakdown, join};
 
 const HEIGHT: f64 = 100.0;
 const BASELINE: f64 = 74.0;

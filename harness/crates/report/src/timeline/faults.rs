@@ -11,8 +11,8 @@ use plimsoll_checkers::{FaultEffect, FaultWindow};
 use super::labels;
 use super::lane::{Lane, TimeAxis};
 use crate::events::fault_label;
-use crate::numbers::{counted, timestamp};
-use crate::text::{join, truncate};
+use plimsoll_console::numbers::{counted, timestamp};
+use plimsoll_console::text::{join, truncate};
 
 /// The CSS prefix and minimum plot width in pixels of a wide, medium and narrow screen.
 pub(super) const SCREENS: [(char, f64); 3] = [('w', 850.0), ('m', 470.0), ('n', 310.0)];

@@ -9,7 +9,7 @@ use plimsoll_checkers::history::pipeline::{EndOffsets, Observation, PipelineInfo
 use plimsoll_checkers::{Anomaly, AnyVerdict};
 
 use super::lane::{Lane, TimeAxis, millis};
-use crate::numbers::{count, counted, round_step};
+use plimsoll_console::numbers::{count, counted, round_step};
 
 const HEIGHT: f64 = 100.0;
 const MAX_POINTS: u64 = 1_000;

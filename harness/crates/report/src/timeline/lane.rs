@@ -2,8 +2,8 @@
 
 use maud::{Markup, Render, html};
 
-use crate::escape::printable_json;
-use crate::numbers::round_step;
+use plimsoll_console::escape::printable_json;
+use plimsoll_console::numbers::round_step;
 
 const MAX_TICKS: f64 = 13.0;
 

@@ -5,7 +5,7 @@ use plimsoll_checkers::quantile;
 
 use super::activity::Activity;
 use super::lane::{Lane, TimeAxis, millis};
-use crate::numbers::duration_ms;
+use plimsoll_console::numbers::duration_ms;
 
 const HEIGHT: f64 = 100.0;
 /// The height of the plot below the markers for indeterminate operations.

@@ -9,8 +9,8 @@ use super::labels::longest_fitting;
 use super::lane::{Lane, TimeAxis, millis};
 use super::log_curves::{Curve, PartitionCurves, collect};
 use crate::events::RunEvents;
-use crate::numbers::{count, round_step};
-use crate::text::text_if;
+use plimsoll_console::numbers::{count, round_step};
+use plimsoll_console::text::text_if;
 
 /// The maximum number of partitions to draw. The stylesheet has a selector for each.
 const MAX_PARTITIONS: usize = 8;

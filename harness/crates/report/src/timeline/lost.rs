@@ -8,8 +8,8 @@ use plimsoll_checkers::LostRecord;
 
 use super::lane::{Lane, TimeAxis, millis};
 use crate::losses::LostRange;
-use crate::numbers::{count, counted};
-use crate::text::truncate;
+use plimsoll_console::numbers::{count, counted};
+use plimsoll_console::text::truncate;
 
 const ROW_PX: usize = 15;
 /// With more partitions than this, all of them share one row.

@@ -6,7 +6,7 @@ use super::labels::longest_fitting;
 use super::lane::{Lane, TimeAxis};
 use super::node_states::{NodeHistory, NodeState, track};
 use crate::events::RunEvents;
-use crate::numbers::{counted, size, timestamp};
+use plimsoll_console::numbers::{counted, size, timestamp};
 
 /// The range of heights of a leader's bar. The height shows the number of partitions.
 const MIN_LEADER_PX: usize = 9;

@@ -7,8 +7,8 @@ use plimsoll_checkers::history::pipeline::{Coordinator, GroupState, PipelineInfo
 use super::labels::longest_fitting;
 use super::lane::{Lane, TimeAxis};
 use crate::events::RunEvents;
-use crate::numbers::timestamp;
-use crate::text::join;
+use plimsoll_console::numbers::timestamp;
+use plimsoll_console::text::join;
 
 const MAX_PARTITIONS: usize = 12;
 

@@ -4,7 +4,7 @@ use plimsoll_checkers::key_value::{self, Side};
 
 use super::bars::{BarChart, peak};
 use super::lane::{Lane, TimeAxis};
-use crate::text::capitalize;
+use plimsoll_console::text::capitalize;
 
 pub(super) fn lanes(series: &key_value::Series, axis: TimeAxis) -> Vec<Lane> {
     let mut charts = Vec::new();

@@ -115,7 +115,7 @@ fn curve_has_slopes_drops_and_gaps() {
 
 #[test]
 fn axis_steps_are_round() {
-    let steps = [0.0, 1.0, 1.5, 7.0, 201.0, 5e6].map(crate::numbers::round_step);
+    let steps = [0.0, 1.0, 1.5, 7.0, 201.0, 5e6].map(plimsoll_console::numbers::round_step);
     assert_eq!(steps, [1.0, 1.0, 2.0, 10.0, 500.0, 5e6]);
 }
 

@@ -6,7 +6,7 @@ use plimsoll_checkers::history::{History, Value};
 use serde_json::Value as Json;
 
 use super::span::Span;
-use crate::text::truncate;
+use plimsoll_console::text::truncate;
 
 /// A list up to this length needs no summary.
 const SHORT_LIST_LEN: usize = 8;

@@ -6,7 +6,7 @@ use plimsoll_checkers::history::{Mop, Op, OpType, Records, SendMop, Value, words
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use crate::text::{join, text_if, truncate};
+use plimsoll_console::text::{join, text_if, truncate};
 
 /// The number of records to show on each side of a relevant one.
 const CONTEXT_RECORDS: usize = 2;

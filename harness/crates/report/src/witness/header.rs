@@ -6,8 +6,8 @@ use plimsoll_checkers::FaultWindow;
 use super::axis::{Segment, percent, text_width};
 use super::scene::Scene;
 use crate::events::fault_label;
-use crate::numbers::round_step;
-use crate::text::{join, truncate};
+use plimsoll_console::numbers::round_step;
+use plimsoll_console::text::{join, truncate};
 
 const ROW_PX: usize = 17;
 const MAX_FAULT_ROWS: usize = 3;

@@ -20,8 +20,8 @@ use plimsoll_checkers::history::History;
 use plimsoll_checkers::{FaultWindow, Finding};
 
 use crate::document::Block;
-use crate::numbers::counted;
-use crate::text::{join, text_if, truncate};
+use plimsoll_console::numbers::counted;
+use plimsoll_console::text::{join, text_if, truncate};
 use scene::{MAX_NAME_CHARS, Scene};
 
 /// Explains the symbols of the figures.

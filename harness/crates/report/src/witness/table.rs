@@ -10,7 +10,7 @@ use super::scene::Scene;
 use super::span::type_name;
 use crate::document::{Cell, NarrowLayout, Table};
 use crate::row;
-use crate::text::{join, text_if};
+use plimsoll_console::text::{join, text_if};
 
 const MAX_VALUE_CHARS: usize = 240;
 /// The limit for a value in a text report, or for a list that is also summarized.

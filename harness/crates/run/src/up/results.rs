@@ -12,7 +12,8 @@ use plimsoll_checkers::{
     AnyVerdict, Checker, Conclusion, FaultRequests, LogChecker, LogVerdict, LostRecord, NotTested,
     Permitted, Timeline, Validity,
 };
-use plimsoll_report::{Effect, Outcome, RunMeta, RunReport, Screen};
+use plimsoll_console::Screen;
+use plimsoll_report::{Effect, Outcome, RunMeta, RunReport};
 use serde_json::{Value, json};
 
 use super::protocol::{self, Ending};

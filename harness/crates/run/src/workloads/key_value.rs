@@ -3,8 +3,8 @@
 use plimsoll_checkers::DataLoss;
 use plimsoll_checkers::guarantees::{GuaranteedLevel, Store, StoreGuarantees};
 use plimsoll_clusters::BoundWorkload;
+use plimsoll_console::text::text_if;
 use plimsoll_nemesis::faults::FaultKind;
-use plimsoll_report::text::text_if;
 use plimsoll_workloads::DataType;
 use plimsoll_workloads::clients::registers::{
     Consistency, ReadLevel, RegisterSettings, StoreProtocol,

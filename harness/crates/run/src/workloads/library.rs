@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use anyhow::Context;
 use plimsoll_clusters::{Effective, ResolvedSystem};
+use plimsoll_console::secret;
 use plimsoll_engine::session::{ClientId, ClientPlan, Role, Side};
 use plimsoll_engine::usage::{caused_by, unsupported};
 use plimsoll_nemesis::lab::pinned_netns;
 use plimsoll_nemesis::schedule::script::starts_clients;
-use plimsoll_report::secret;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{
     Acks, Key, MAX_IN_FLIGHT, Options, producer_config, report_limit, security_settings,

@@ -1,7 +1,8 @@
 //! Lists the non-default timers of a run. Those of a library are taken from the settings that it is
 //! sent, so the list cannot miss one.
 
-use plimsoll_report::{ChangedTimers, RAW_PRODUCER_TIMER};
+use plimsoll_engine::RAW_PRODUCER_TIMER;
+use plimsoll_report::ChangedTimers;
 use plimsoll_spec::options::{REQUEST_TIMEOUT, producer_config};
 
 use super::library::group_config;

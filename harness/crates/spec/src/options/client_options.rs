@@ -2,9 +2,9 @@
 
 use std::cmp::Ordering;
 
+use plimsoll_console::secret::{is_secret, redact};
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_kafka_client::messages::Compression;
-use plimsoll_report::secret::{is_secret, redact};
 use plimsoll_systems::client_library::{ClientChoice, Library};
 
 use super::Acks;

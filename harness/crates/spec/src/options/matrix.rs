@@ -1,7 +1,7 @@
 //! Options with several values, whose combinations a campaign compares.
 
+use plimsoll_console::text::text_if;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_report::text::text_if;
 use plimsoll_systems::BrokerConfig;
 use serde::{Deserialize, Serialize};
 

@@ -2,8 +2,8 @@
 //!
 //! A setting is redacted whenever it is displayed or serialized. Only a child run gets the real value.
 
+use plimsoll_console::secret;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_report::secret;
 
 use super::declarations::{Key, Options, Setting};
 use super::error::SettingError;

@@ -1,9 +1,9 @@
 //! Detects invalid combinations of options. Each message says how to fix the conflict.
 
+use plimsoll_console::secret::{is_secret, redact};
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::system::Sites;
 use plimsoll_kafka_client::messages::is_cleanup_setting;
-use plimsoll_report::secret::{is_secret, redact};
 use plimsoll_systems::client_library::Library;
 use plimsoll_workloads::clients::registers::ReadLevel;
 

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use plimsoll_checkers::choice::UnknownChoice;
-use plimsoll_report::secret::redact;
+use plimsoll_console::secret::redact;
 use strum::{Display, EnumString, IntoStaticStr, VariantNames};
 
 use crate::kafka_version::{DEFAULT_VERSION, check_version};

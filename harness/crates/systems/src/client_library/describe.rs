@@ -4,9 +4,9 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, bail};
+use plimsoll_console::secret::{hide_known, remember_value};
 use plimsoll_engine::system::die_with_thread;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_report::secret::{hide_known, remember_value};
 use plimsoll_workloads::clients::library::{ErrorKind, Hello, Ready, adapter_failure};
 
 use super::AdapterProgram;

@@ -14,8 +14,8 @@ use crate::{Kafka, cache};
 type Source<'a> = (&'a str, &'a str);
 
 const SOURCES: [Source<'static>; 2] = [
-    ("Adapter", include_str!("java/Adapter.java")),
-    ("AdapterServer", include_str!("java/AdapterServer.java")),
+    ("Adapter", adapter_source!("java/Adapter.java")),
+    ("AdapterServer", adapter_source!("java/AdapterServer.java")),
 ];
 const COMMON_OPTIONS: [&str; 5] = [
     "-XX:+UseSerialGC",

@@ -1,6 +1,14 @@
 //! Fetches the client library that `--client` selects and builds its adapter.
 //!
-//! The adapters' sources are embedded in this binary. Each is built into the cache on first use.
+//! The adapters' sources are in the top-level directory `adapters`, and are embedded in this binary.
+//! Each is built into the cache on first use.
+
+/// Embeds a file of the directory `adapters`.
+macro_rules! adapter_source {
+    ($path:literal) => {
+        include_str!(concat!("../../../../../adapters/", $path))
+    };
+}
 
 mod choice;
 mod describe;

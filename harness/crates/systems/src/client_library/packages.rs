@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, anyhow, ensure};
+use plimsoll_console::progress::Activity;
 use plimsoll_engine::system::die_with_thread;
-use plimsoll_report::progress::Activity;
 
 use super::AdapterProgram;
 use crate::cache;
@@ -28,7 +28,7 @@ pub(crate) fn confluent_kafka(version: &str) -> anyhow::Result<AdapterProgram> {
     // A wheel works with one version of Python.
     let script = "import sys; print(sys.implementation.cache_tag)";
     let abi = &ask_once(python, script, || package.require(&[python, "-c", script]))?;
-    let sources = [("adapter.py", include_str!("confluent-kafka/adapter.py"))];
+    let sources = [("adapter.py", adapter_source!("confluent-kafka/adapter.py"))];
     let requirement = format!("confluent-kafka=={version}");
     let dir = package.install(&sources, abi, |dir| {
         package.require(&[python, "-c", "import pip"])?;
@@ -53,7 +53,7 @@ pub fn kafkajs(version: &str) -> anyhow::Result<AdapterProgram> {
     let package = Package::new("kafkajs", version, NODE);
     let node = package.interpreter(&["node", "--print", "process.execPath"])?;
     let sources = [
-        ("adapter.js", include_str!("kafkajs/adapter.js")),
+        ("adapter.js", adapter_source!("kafkajs/adapter.js")),
         ("package.json", "{}"),
     ];
     let requirement = format!("kafkajs@{version}");
@@ -77,25 +77,25 @@ pub fn kafkajs(version: &str) -> anyhow::Result<AdapterProgram> {
 
 pub(crate) fn franz_go(version: &str) -> anyhow::Result<AdapterProgram> {
     let mut sources = vec![
-        ("franz.go", include_str!("go/franz.go")),
-        ("calls.go", include_str!("go/franz_calls.go")),
-        ("config.go", include_str!("go/franz_config.go")),
+        ("franz.go", adapter_source!("go/franz.go")),
+        ("calls.go", adapter_source!("go/franz_calls.go")),
+        ("config.go", adapter_source!("go/franz_config.go")),
     ];
     if is_at_least(version, [1, 22, 0]) {
-        sources.push(("recent.go", include_str!("go/franz_recent.go")));
+        sources.push(("recent.go", adapter_source!("go/franz_recent.go")));
     }
     go_adapter("franz-go", "github.com/twmb/franz-go", version, &sources)
 }
 
 pub fn sarama(version: &str) -> anyhow::Result<AdapterProgram> {
     let mut sources = vec![
-        ("sarama.go", include_str!("go/sarama.go")),
-        ("config.go", include_str!("go/sarama_config.go")),
-        ("group.go", include_str!("go/sarama_group.go")),
+        ("sarama.go", adapter_source!("go/sarama.go")),
+        ("config.go", adapter_source!("go/sarama_config.go")),
+        ("group.go", adapter_source!("go/sarama_group.go")),
     ];
     // The first version that fetches stable offsets, which completes KIP-447.
     if is_at_least(version, [1, 61, 1]) {
-        sources.push(("recent.go", include_str!("go/sarama_recent.go")));
+        sources.push(("recent.go", adapter_source!("go/sarama_recent.go")));
     }
     go_adapter("sarama", "github.com/IBM/sarama", version, &sources)
 }
@@ -116,7 +116,7 @@ fn go_adapter(
     let package = Package::new(name, version, GO);
     let shared = [
         ("go.mod", "module adapter\n\ngo 1.21\n"),
-        ("protocol.go", include_str!("go/protocol.go")),
+        ("protocol.go", adapter_source!("go/protocol.go")),
     ];
     let dir = package.install(&[&shared, sources].concat(), "", |dir| {
         package.require(&["go", "version"])?;

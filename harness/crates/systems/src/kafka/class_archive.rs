@@ -8,8 +8,8 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use plimsoll_console::progress::Activity;
 use plimsoll_engine::system::die_with_thread;
-use plimsoll_report::progress::Activity;
 
 use super::Kafka;
 use crate::program_source::ask_once;

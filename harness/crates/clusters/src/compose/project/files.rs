@@ -6,8 +6,8 @@
 
 use std::path::{Path, PathBuf};
 
+use plimsoll_console::text::and_list;
 use plimsoll_engine::usage::{UsageError, unreadable};
-use plimsoll_report::text::and_list;
 
 /// In Compose's order of preference.
 const MAIN_NAMES: [&str; 4] = [

@@ -3,8 +3,8 @@
 use std::process::Command;
 
 use anyhow::{Context, ensure};
+use plimsoll_console::text::{and_list, text_if};
 use plimsoll_engine::usage::UsageError;
-use plimsoll_report::text::{and_list, text_if};
 use serde_json::Value;
 
 use super::app_service::AppService;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_console::secret::is_secret;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_kafka_client::messages::{ConfigEntry, ConfigSource};
-use plimsoll_report::secret::is_secret;
 use plimsoll_spec::options::config_names::{MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS};
 use plimsoll_spec::options::{Key, equivalent_option};
 use plimsoll_systems::MinorVersion;

@@ -16,10 +16,10 @@ mod yaml;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use plimsoll_console::numbers::counted;
+use plimsoll_console::text::and_list;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_kafka_client::messages::ConfigSource;
-use plimsoll_report::numbers::counted;
-use plimsoll_report::text::and_list;
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::config_names::suggestion;
 use plimsoll_spec::options::{Key, Overrides, PER_RUN_OPTIONS, Setting, shell_quote};

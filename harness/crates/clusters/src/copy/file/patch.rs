@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use plimsoll_report::text::{and_list, group, join};
+use plimsoll_console::text::{and_list, group, join};
 use plimsoll_spec::options::config_names::{MIN_INSYNC, UNCLEAN_ELECTIONS};
 use plimsoll_spec::options::shell_quote;
 use serde::{Deserialize, Serialize};

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use plimsoll_console::numbers::counted;
 use plimsoll_engine::usage::{UsageError, usage_error};
-use plimsoll_report::numbers::counted;
 use plimsoll_systems::{minor_version, properties};
 
 use super::declared::{Config, Declared};

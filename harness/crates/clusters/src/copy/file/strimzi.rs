@@ -1,7 +1,7 @@
 //! Reads a cluster from Strimzi's `Kafka` resource, its `KafkaNodePool`s and its `KafkaTopic`s.
 
+use plimsoll_console::text::and_list;
 use plimsoll_engine::usage::{UsageError, usage_error};
-use plimsoll_report::text::and_list;
 use plimsoll_systems::{check_version, minor_version};
 use serde_norway::Value;
 

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
+use plimsoll_console::numbers::counted;
 use plimsoll_engine::session::key;
 use plimsoll_kafka_client::RemoteCluster;
 use plimsoll_kafka_client::messages::{ClusterMetadata, PartitionMetadata};
-use plimsoll_report::numbers::counted;
 
 use super::fault_file::{FaultFile, ISOLATE};
 

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, anyhow};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
-use plimsoll_report::secret;
+use plimsoll_console::secret;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const QUOTED_CHARS_MAX: usize = 200;

@@ -5,7 +5,7 @@ use plimsoll_checkers::key_value::{
 };
 
 use crate::document::{Item, Status};
-use crate::numbers::{duration_ms, share};
+use plimsoll_console::numbers::{duration_ms, share};
 
 /// An available side completes at least this share of operations within the deadline.
 pub(super) const MIN_YIELD: f64 = 0.99;

@@ -12,9 +12,9 @@ use super::context::Context;
 use super::{findings, headline, inconclusive, metrics};
 use crate::document::{Block, Document, Fact, Headline, Section};
 use crate::events::summarize_faults;
-use crate::numbers::{count, measured};
 use crate::outcome::Effect;
-use crate::text::{and_list, join, was_or_were};
+use plimsoll_console::numbers::{count, measured};
+use plimsoll_console::text::{and_list, join, was_or_were};
 
 /// The anomalies that concern the stored data, whatever the read level.
 const DATA_ANOMALIES: [Anomaly; 4] = [

@@ -7,8 +7,8 @@ use plimsoll_checkers::models::{Level, Model};
 
 use super::availability;
 use crate::document::{Block, Item, Section, Status};
-use crate::numbers::{count, counted, duration_ms, share};
-use crate::text::{and_list, text_if, was_or_were};
+use plimsoll_console::numbers::{count, counted, duration_ms, share};
+use plimsoll_console::text::{and_list, text_if, was_or_were};
 
 pub(super) fn columns(verdict: &StoreVerdict) -> Block {
     let mut claims = Vec::new();

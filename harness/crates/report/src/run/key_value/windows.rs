@@ -7,10 +7,10 @@ use plimsoll_checkers::key_value::{
 use super::availability::MIN_YIELD;
 use crate::document::{Block, Cell, NarrowLayout, Section, Table};
 use crate::events::fault_label;
-use crate::numbers::{count, duration_ms, elapsed, share};
 use crate::row;
 use crate::run::context::{Context, omission_note};
-use crate::text::{join, text_if};
+use plimsoll_console::numbers::{count, duration_ms, elapsed, share};
+use plimsoll_console::text::{join, text_if};
 
 const NOT_AVAILABLE: &str = "n/a";
 

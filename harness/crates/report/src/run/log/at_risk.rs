@@ -1,8 +1,8 @@
 //! Says what a crash of a leader could have lost, if writes do not wait for the followers.
 
 use crate::document::Fact;
-use crate::numbers::count;
 use crate::run::context::Context;
+use plimsoll_console::numbers::count;
 
 /// Keeps a run that lost nothing from looking safe.
 pub(super) const NOT_PROTECTED: &str = "These settings can still lose records in a crash.";

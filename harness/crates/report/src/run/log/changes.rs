@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use plimsoll_checkers::history::events::ReplicaUnread;
 
 use crate::document::{NarrowLayout, Section, Table};
-use crate::numbers::counted;
 use crate::row;
 use crate::run::context::{Context, Medium, omission_note, time_link};
-use crate::text::{and_list, text_if};
+use plimsoll_console::numbers::counted;
+use plimsoll_console::text::{and_list, text_if};
 
 const TERMINAL_ROWS_MAX: usize = 30;
 

@@ -10,11 +10,11 @@ use plimsoll_checkers::{Anomaly, Finding, LogVerdict, Permitted};
 
 use crate::document::Cell;
 use crate::losses::fault_labels;
-use crate::numbers::seconds;
 use crate::render::write_csv;
 use crate::row;
 use crate::run::context::Context;
-use crate::text::join;
+use plimsoll_console::numbers::seconds;
+use plimsoll_console::text::join;
 
 const HEADER: &str = "finding,partition,offset,value,at_s,acked_by,cause,fault,evidence,\
                       last_seen_on,now_at_that_offset,permitted,op,message";

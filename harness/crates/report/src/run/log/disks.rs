@@ -1,9 +1,9 @@
 //! Summarizes the records that were on the nodes' disks after shutdown.
 
 use crate::document::{Block, Section};
-use crate::numbers::count;
 use crate::run::context::Context;
-use crate::text::{and_list, breakdown, join, text_if};
+use plimsoll_console::numbers::count;
+use plimsoll_console::text::{and_list, breakdown, join, text_if};
 
 const MAX_DIVERGENT_OFFSETS: usize = 50;
 

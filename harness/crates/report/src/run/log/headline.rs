@@ -10,12 +10,12 @@ use plimsoll_checkers::{
 use super::{at_risk, changes, loss_cause, other_topics};
 use crate::document::Headline;
 use crate::figures::{DowntimeFigure, LossFigure};
-use crate::numbers::{count, counted, duration_ms, outage_ms};
 use crate::outcome::{Effect, Outcome};
 use crate::run::context::Context;
 use crate::run::headline::{forbidden, main_anomaly, responsibility, what_happened};
 use crate::run::inconclusive;
-use crate::text::{and_list, join, text_if, was_or_were};
+use plimsoll_console::numbers::{count, counted, duration_ms, outage_ms};
+use plimsoll_console::text::{and_list, join, text_if, was_or_were};
 
 const PROBE_NOT_CHECKED: &str = "The watch could not check whether the probe topic lost records.";
 

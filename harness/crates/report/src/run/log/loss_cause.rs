@@ -6,11 +6,11 @@ use plimsoll_checkers::{Anomaly, CauseKind, LogVerdict, LossCause, Permitted};
 use super::at_risk;
 use crate::figures::{Exposure, LossFigure};
 use crate::losses::loss_events;
-use crate::numbers::{counted, setting_ms};
 use crate::outcome::{Effect, Outcome};
 use crate::run::cause;
 use crate::run::context::Context;
-use crate::text::{join, text_if};
+use plimsoll_console::numbers::{counted, setting_ms};
+use plimsoll_console::text::{join, text_if};
 
 /// The cause of records that are missing although nothing was acknowledged.
 pub(super) const WITHOUT_ACKS: &str = "With acks=0, the producer does not wait for a broker to \

@@ -8,10 +8,10 @@ use plimsoll_checkers::{LogVerdict, LossCause, LostRecord, Measures};
 use super::loss_cause;
 use crate::document::{Block, Cell, Item, NarrowLayout, Section, Table};
 use crate::losses::{LostRange, by_cause, fault_labels, loss_events};
-use crate::numbers::{count, counted, seconds};
 use crate::row;
 use crate::run::context::{Context, Medium, omission_note, time_link};
-use crate::text::text_if;
+use plimsoll_console::numbers::{count, counted, seconds};
+use plimsoll_console::text::text_if;
 
 const MAX_RECORDS: usize = 5_000;
 const MAX_EVENTS: usize = 20;

@@ -6,10 +6,10 @@ use plimsoll_checkers::{Anomaly, Downtime, LogVerdict, Measures};
 use super::at_risk;
 use crate::document::{Block, Fact};
 use crate::figures::DowntimeFigure;
-use crate::numbers::{count, counted, measured, share};
 use crate::run::context::Context;
 use crate::run::metrics::{downtimes, if_nonzero, latency, problem_count, write_outcomes};
-use crate::text::{breakdown, join, text_if};
+use plimsoll_console::numbers::{count, counted, measured, share};
+use plimsoll_console::text::{breakdown, join, text_if};
 
 pub(super) fn metrics(context: &Context<'_>, verdict: &LogVerdict) -> Vec<Fact> {
     let measures = &verdict.measures;

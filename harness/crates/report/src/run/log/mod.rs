@@ -18,11 +18,11 @@ use super::context::{Context, Medium};
 use super::findings;
 use crate::document::{Block, Document, Fact, Section};
 use crate::events::fault_label;
-use crate::numbers::{counted, timestamp};
-use crate::text::text_if;
 pub(super) use csv::write_lost_csv;
 pub(super) use next_step::next_step;
 pub(super) use other_topics::watched_topics;
+use plimsoll_console::numbers::{counted, timestamp};
+use plimsoll_console::text::text_if;
 
 pub(super) fn document(context: &Context<'_>, verdict: &LogVerdict) -> Document {
     let measures = &verdict.measures;

@@ -7,7 +7,7 @@ use plimsoll_checkers::{AnyVerdict, LogVerdict, Recommendation, log_anomalies};
 use crate::meta::is_external;
 use crate::run::context::Context;
 use crate::run::fix;
-use crate::text::{join, text_if};
+use plimsoll_console::text::{join, text_if};
 
 /// Returns a one-line suggestion. There is none for a clean run, or for a history without a run.
 pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {

@@ -7,10 +7,10 @@ use plimsoll_checkers::other_topics::{
 use plimsoll_checkers::{Finding, LogVerdict};
 
 use crate::document::{Block, Headline, Item, Section};
-use crate::numbers::{count, counted};
 use crate::outcome::Outcome;
 use crate::run::context::{Context, omission_note};
-use crate::text::{join, text_if};
+use plimsoll_console::numbers::{count, counted};
+use plimsoll_console::text::{join, text_if};
 
 const TERMINAL_ROWS_MAX: usize = 15;
 

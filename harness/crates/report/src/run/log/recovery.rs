@@ -6,10 +6,10 @@ use crate::document::{Block, Cell, Section, Table};
 use crate::events::fault_label;
 use crate::losses::{DurationSummary, Recovery, TO_FIRST_ACK};
 use crate::meta::is_external;
-use crate::numbers::{NOT_MEASURED, after_ms, count, elapsed, measured, outage_ms};
 use crate::row;
 use crate::run::context::{Context, Medium, omission_note, time_link};
-use crate::text::{join, text_if};
+use plimsoll_console::numbers::{NOT_MEASURED, after_ms, count, elapsed, measured, outage_ms};
+use plimsoll_console::text::{join, text_if};
 
 const NOT_SEEN: &str = "not seen";
 const WRITE_DOWNTIME: &str = "write downtime";

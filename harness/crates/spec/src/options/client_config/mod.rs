@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::Path;
 
+use plimsoll_console::secret::is_secret;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_report::secret::is_secret;
 use plimsoll_systems::{BrokerConfig, properties};
 
 use super::error::ValueError;

@@ -1,7 +1,7 @@
 //! Parses an output that is text, with one line per result.
 
 use plimsoll_checkers::clients::SINK;
-use plimsoll_report::secret::hide_known;
+use plimsoll_console::secret::hide_known;
 
 use crate::pipeline::shell::MAX_QUOTED_CHARS;
 use crate::pipeline::visibility::{PartitionLog, at_offset, outputs};

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use plimsoll_checkers::history::events::{InstanceExit, ProducerFailed};
+use plimsoll_console::secret::hide_known;
 use plimsoll_engine::runner::real::{Message, Messages};
 use plimsoll_engine::session::{Event, InstanceEvent};
 use plimsoll_engine::system::{excerpt, log_tail};
 use plimsoll_nemesis::lab::Netns;
-use plimsoll_report::secret::hide_known;
 use tokio::io::AsyncWriteExt;
 use tokio::process::{Child, ChildStdin, ChildStdout};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};

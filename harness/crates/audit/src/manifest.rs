@@ -1,0 +1,179 @@
+//! The stored form of an audit: `audit-plan.json`, `runs.jsonl` and the `runs` directory.
+
+use std::path::PathBuf;
+
+use plimsoll_checkers::{Coverage, Validity};
+use plimsoll_clusters::copy::SettingsFile;
+use plimsoll_spec::options::{Key, Overrides, Setting, shell_quote};
+use serde::{Deserialize, Serialize};
+
+use super::baseline::Baseline;
+use super::catalog;
+use super::defaults::incident_defaults;
+use super::run_key::{AuditRecord, RunKey};
+use super::summary::{IncidentSummary, RUNS_MISSING};
+use super::thresholds::Thresholds;
+use plimsoll_driver::{CampaignDir, Header, Identity, Manifest};
+
+const NO_OFFSETS_TOPIC: &str = "no consumer group can work on this cluster, because the default \
+    offsets.topic.replication.factor needs three brokers; set it to the number of brokers";
+const INDISPENSABLE_BROKER: &str = "fewer than three brokers are controllers, so nothing can \
+    replace one of those, but the copy has its controllers on nodes of their own; use three controllers";
+
+pub(crate) type AuditDir = CampaignDir<AuditManifest>;
+
+/// The contents of `audit-plan.json`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct AuditManifest {
+    #[serde(flatten)]
+    pub header: Header,
+    /// The options that describe the setup.
+    #[serde(rename = "options")]
+    pub overrides: Overrides,
+    /// Whether only the audit's defaults give the cluster sites, so that its report is not about them.
+    pub has_default_racks: bool,
+    pub incidents: Vec<String>,
+    /// Whether the user named the incidents, so that one that does not apply prevents a pass.
+    pub are_required: bool,
+    /// The seed of each incident's first run.
+    pub seed: u64,
+    pub runs: usize,
+    pub thresholds: Thresholds,
+    /// A copy, so that the audit can be resumed after the original is gone.
+    pub baseline: Option<Baseline>,
+    /// The path that it was copied from.
+    pub baseline_path: Option<PathBuf>,
+    pub reruns: bool,
+    pub notes: Vec<String>,
+    /// What the report needs of the file that the setup is a copy of, which may be gone by then.
+    pub settings_file: Option<SettingsFile>,
+}
+
+impl AuditManifest {
+    /// Returns the default incidents that the user left out.
+    pub(crate) fn skipped(&self) -> Vec<&'static str> {
+        let mut names = catalog::default_incidents(&self.overrides.options());
+        names.retain(|name| !self.incidents.iter().any(|incident| incident == name));
+        names
+    }
+
+    /// Returns how the incident with this `summary` counts toward a pass.
+    pub(crate) fn coverage(&self, summary: &IncidentSummary) -> Coverage {
+        let missing = match summary.valid {
+            None if !self.are_required => return Coverage::NotApplicable,
+            None | Some(Validity::Unknown) => summary.reasons(),
+            // A baseline can accept the failure, but not what the other runs would have shown.
+            Some(Validity::Invalid) if summary.runs < self.runs => RUNS_MISSING.to_owned(),
+            Some(Validity::Valid | Validity::Invalid) => return Coverage::Exercised,
+        };
+        Coverage::NotTested(missing.into())
+    }
+
+    /// Returns why `incident` would be milder in the copy than in the cluster that a file describes.
+    pub(crate) fn why_not_copied(&self, incident: &str) -> Option<String> {
+        let file = self.settings_file.as_ref()?;
+        if file.has_indispensable_broker && incident == catalog::CONTROLLER_LOSS {
+            return Some(INDISPENSABLE_BROKER.to_owned());
+        }
+        if file.lacks_offsets_topic && incident == catalog::COORDINATOR_LOSS {
+            return Some(NO_OFFSETS_TOPIC.to_owned());
+        }
+        let storage = file.ephemeral_storage()?;
+        let replaces_pods = ["rolling-restart", catalog::POWER_OUTAGE].contains(&incident);
+        replaces_pods.then(|| {
+            format!("{storage}, so a pod that is replaced loses its data, but the nodes of the copy keep theirs")
+        })
+    }
+
+    /// Returns whether `run` was planned from the start, unlike a rerun.
+    pub(crate) fn plans(&self, key: &RunKey) -> bool {
+        key.changes.is_empty() && key.number < self.runs && self.incidents.contains(&key.incident)
+    }
+
+    /// Returns the seed of the run with this `key`.
+    pub(crate) fn seed_of(&self, key: &RunKey) -> u64 {
+        self.seed.wrapping_add(key.number as u64)
+    }
+
+    /// Returns the command that repeats the audit.
+    pub(crate) fn replay(&self) -> String {
+        let mut command = self.command(self.seed);
+        let skipped = self.skipped();
+        if self.are_required {
+            command += &format!(" --incident {}", self.incidents.join(","));
+        } else if !skipped.is_empty() {
+            command += &format!(" --skip {}", skipped.join(","));
+        }
+        if self.runs > 1 {
+            command += &format!(" --runs {}", self.runs);
+        }
+        if let Some(path) = &self.baseline_path {
+            command += &format!(" --baseline {}", shell_quote(&path.to_string_lossy()));
+        }
+        if !self.reruns {
+            command += " --no-reruns";
+        }
+        command
+    }
+
+    /// Returns the command of an audit that has only the run with this `key`.
+    pub(crate) fn replay_run(&self, key: &RunKey) -> String {
+        let command = self.command(self.seed_of(key));
+        format!("{command} --no-reruns --incident {}", key.incident)
+    }
+
+    /// Returns the options without those that every audit of this setup adds itself.
+    fn own_overrides(&self) -> Overrides {
+        let mut defaults = incident_defaults(&self.overrides.options());
+        // The report is about the sites only if the user has named them.
+        defaults.retain(|setting| self.has_default_racks || setting.key() != Key::Sites);
+        let settings = self.overrides.iter();
+        settings
+            .filter(|setting| !defaults.contains(setting))
+            .cloned()
+            .collect()
+    }
+
+    /// Returns the command of an audit with the same setup and limits.
+    fn command(&self, seed: u64) -> String {
+        let overrides = self.own_overrides().with(Setting::Seed(seed));
+        let mut command = match &self.settings_file {
+            Some(file) => file.audit_command(seed),
+            None => overrides.command_line("audit"),
+        };
+        let limits = &self.thresholds;
+        // No limit at all follows from the other options.
+        let implied = [catalog::default_max_lost(&overrides.options()), u64::MAX];
+        if !implied.contains(&limits.max_lost) {
+            command += &format!(" --max-lost {}", limits.max_lost);
+        }
+        if let Some(count) = limits.max_duplicates {
+            command += &format!(" --max-duplicates {count}");
+        }
+        if let Some(ms) = limits.max_downtime_ms {
+            command += &format!(" --max-downtime {ms}ms");
+        }
+        command
+    }
+}
+
+impl Manifest for AuditManifest {
+    const COMMAND: &str = "audit";
+    type Record = AuditRecord;
+
+    fn header(&self) -> &Header {
+        &self.header
+    }
+
+    fn header_mut(&mut self) -> &mut Header {
+        &mut self.header
+    }
+
+    fn run_dir(record: &mut AuditRecord) -> &mut Option<String> {
+        &mut record.run_dir
+    }
+
+    fn identity(&self) -> Identity {
+        vec![("set of options", self.overrides.flags())]
+    }
+}

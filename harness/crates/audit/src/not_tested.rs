@@ -1,0 +1,136 @@
+//! Finds what a run of an incident did not test.
+//!
+//! Nothing here changes a verdict. Each reason becomes a [`Coverage`], to which the incident's summary
+//! applies the rule for a pass.
+
+use plimsoll_checkers::Coverage;
+use plimsoll_report::figures::DowntimeFigure;
+use plimsoll_run::FinishedRun;
+use plimsoll_spec::options::{Key, Overrides};
+
+use super::catalog::application::{self, Incident};
+use super::catalog::holds_replication;
+use super::placement::{UntestedSite, spared_sites};
+use super::setup::workload;
+use super::thresholds::Thresholds;
+use plimsoll_driver::record::RunEnd;
+
+const MISSED_RECORDS_AT_RISK: &str = "the followers happened to have every record when the leader \
+    crashed, but writes do not wait for them, so another crash can lose records; set acks=all";
+
+/// Notes in a valid `run` if it could not have shown the loss that its `incident` is about.
+pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut FinishedRun) {
+    if !run.is_valid() {
+        return;
+    }
+    let is_failover = application::find(incident).is_some_and(Incident::tests_replication);
+    let hides_lost_writes =
+        workload(setup).is_ok_and(|workload| workload.properties().hides_lost_writes);
+    if let Some(reason) = why_topic_is_unknown(setup, run) {
+        run.not_tested = Some(reason.into());
+        return;
+    }
+    // Without acks=all, a failover loses no output only if the followers happen to keep up.
+    if let Some(acks) = run.pipeline.output_acks
+        && is_failover
+        && run.facts.replication_factor > 1
+    {
+        run.not_tested = Some(format!(
+            "the application produces with acks={acks}, so it loses outputs if a leader fails while its followers lag; set acks=all"
+        ).into());
+    } else if has_missed_records_at_risk(run) && holds_replication(incident, &setup.options()) {
+        run.not_tested = Some(MISSED_RECORDS_AT_RISK.into());
+    } else if hides_lost_writes {
+        run.not_tested =
+            Some("a later write to a register hides a lost one; use --workload set".into());
+        if run.totals.lost_acked == Some(0) {
+            (run.summary.totals.lost_acked, run.summary.figures.loss) = (None, None);
+        }
+    }
+}
+
+/// A job of a compose project that did not succeed may have left out a topic that is weaker than the tested one.
+fn why_topic_is_unknown(setup: &Overrides, run: &FinishedRun) -> Option<String> {
+    if setup.contains(Key::LikeTopic) || setup.contains(Key::ReplicationFactor) {
+        return None;
+    }
+    let problem = run.facts.job_problems.first()?;
+    Some(format!(
+        "some of the project's topics may be missing; fix the job, or choose the topic with --like-topic. {}",
+        problem.trim_end_matches('.')
+    ))
+}
+
+/// A crash can miss them if the cluster has no network faults to hold back replication, or few writes.
+fn has_missed_records_at_risk(run: &FinishedRun) -> bool {
+    run.records_at_risk.is_some() && run.totals.lost_acked == Some(0)
+}
+
+/// Returns how a run counts toward the survival of its incident. `site` is one that it left untested.
+pub(crate) fn coverage(
+    outcome: &RunEnd,
+    site: Option<&UntestedSite>,
+    limits: &Thresholds,
+) -> Coverage {
+    let reason = match outcome {
+        RunEnd::NotApplicable(_) => return Coverage::NotApplicable,
+        RunEnd::Unsupported(reason) | RunEnd::Error(reason) => Some(reason.as_str()),
+        // It measures nothing that a limit could apply to.
+        RunEnd::Measured(run) if run.pipeline.backlog_count.is_some() => untested_incident(run),
+        RunEnd::Measured(run) => untested_incident(run)
+            .or_else(|| untested_downtime(run, limits))
+            .or_else(|| untested_duplicates(run, limits))
+            .or_else(|| Some(&site?.reason)),
+    };
+    match reason {
+        Some(reason) => Coverage::NotTested(reason.to_owned().into()),
+        None => Coverage::Exercised,
+    }
+}
+
+/// Says why `run` shows nothing about its incident, whatever the thresholds.
+fn untested_incident(run: &FinishedRun) -> Option<&str> {
+    if run.is_inconclusive() {
+        return Some(run.reason.as_deref().unwrap_or("the run is inconclusive"));
+    }
+    if let Some(untested) = &run.not_tested {
+        return Some(&untested.missing);
+    }
+    if run.totals.faults.unwrap_or(0) == 0 && run.pipeline.malformed_count.is_none() {
+        return Some("no fault was injected");
+    }
+    if run.pipeline.missed_count.is_some() {
+        return Some(
+            "the application had no unfinished input when the fault hit; raise --rate, or for a filter use an --input-file in which most records have an output",
+        );
+    }
+    None
+}
+
+fn untested_downtime(run: &FinishedRun, limits: &Thresholds) -> Option<&'static str> {
+    // A mirror has downtime only in a failover.
+    if limits.max_downtime_ms.is_none() || run.mirror.is_some() {
+        return None;
+    }
+    let is_known =
+        |figure: Option<DowntimeFigure>| figure.and_then(DowntimeFigure::own_ms).is_some();
+    if !is_known(run.figures.write_downtime) {
+        return Some("--max-downtime is set, but write downtime was not measured");
+    }
+    if !is_known(run.figures.read_downtime) {
+        return Some(
+            "--max-downtime is set, but consumers committed or received records too rarely to measure their downtime",
+        );
+    }
+    if !spared_sites(run.site_map.as_ref()?, &run.sites).is_empty() {
+        return Some(
+            "--max-downtime is set, but a site was not destroyed, because the controller quorum needs it; spread the controllers over three sites",
+        );
+    }
+    None
+}
+
+fn untested_duplicates(run: &FinishedRun, limits: &Thresholds) -> Option<&'static str> {
+    let is_untested = limits.max_duplicates.is_some() && run.totals.duplicates.is_none();
+    is_untested.then_some("--max-duplicates is set, but duplicates were not measured")
+}

@@ -1,0 +1,96 @@
+//! Escapes untrusted text, such as topic names, scenario titles and broker errors.
+//!
+//! The renderers do this automatically. These functions are for text that is printed directly.
+
+/// Returns whether `c` can control a terminal, change the text direction or make XML invalid.
+fn is_unsafe(c: char) -> bool {
+    c.is_control()
+        || matches!(c, '\u{61c}' | '\u{200e}'..='\u{200f}' | '\u{2028}'..='\u{202e}')
+        || matches!(c, '\u{2066}'..='\u{206f}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}')
+        || matches!(c, '\u{fffe}' | '\u{ffff}')
+}
+
+/// Applies `escape` to the unsafe characters other than newline and tab.
+fn replace_unsafe(text: &str, escape: fn(char) -> String) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    let mut copied = 0;
+    for (at, c) in text.char_indices() {
+        if !matches!(c, ' '..='~' | '\n' | '\t') && is_unsafe(c) {
+            escaped += &text[copied..at];
+            escaped += &escape(c);
+            copied = at + c.len_utf8();
+        }
+    }
+    escaped + &text[copied..]
+}
+
+/// Escapes control characters other than newline and tab.
+pub fn printable(text: &str) -> String {
+    replace_unsafe(text, |c| c.escape_default().to_string())
+}
+
+/// Escapes control characters, including newlines. Tabs become spaces.
+pub fn one_line(text: &str) -> String {
+    printable(text).replace('\t', " ").replace('\n', "\\n")
+}
+
+/// Makes serialized JSON safe to print without changing its value.
+pub fn printable_json(json: &str) -> String {
+    replace_unsafe(json, |c| format!("\\u{:04x}", u32::from(c)))
+}
+
+/// Escapes text for a paragraph or table cell in GitHub Flavored Markdown.
+pub fn markdown(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for c in printable(text).chars() {
+        match c {
+            '|' | '*' | '_' | '`' | '[' | ']' | '#' | '\\' | '~' => escaped.extend(['\\', c]),
+            '<' => escaped += "&lt;",
+            '>' => escaped += "&gt;",
+            '&' => escaped += "&amp;",
+            '\n' | '\t' => escaped.push(' '),
+            _ => escaped.push(c),
+        }
+    }
+    escaped
+}
+
+/// Formats a shell command as a fenced Markdown code block.
+pub fn code_block(command: &str) -> String {
+    fenced("sh", command)
+}
+
+/// Formats any other text, such as a file or a log, in the same way.
+pub fn text_block(text: &str) -> String {
+    fenced("text", text)
+}
+
+fn fenced(language: &str, text: &str) -> String {
+    format!("```{language}\n{}\n```", printable(text).replace("```", ""))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn escapes_markup_and_preserves_plain_text() {
+        assert_eq!(markdown("a|b [x](y)\n# c"), "a\\|b \\[x\\](y) \\# c");
+        assert_eq!(printable("two\n\tlines"), "two\n\tlines");
+        for plain in ["n1", "Größe 5 µs", "שלום", "10.77.1.2:9092"] {
+            assert_eq!(markdown(plain), plain);
+            assert_eq!(printable(plain), plain);
+        }
+    }
+
+    #[test]
+    fn escapes_every_unsafe_character() {
+        let all: String = ('\0'..=char::MAX).filter(|c| is_unsafe(*c)).collect();
+        assert!(all.contains('\u{1b}') && all.contains('\u{9b}') && all.contains('\u{202e}'));
+        for escape in [printable, one_line, markdown, code_block, printable_json] {
+            assert!(!escape(&all).replace(['\n', '\t'], "").contains(is_unsafe));
+        }
+        let json = printable_json(&serde_json::to_string(&all).unwrap());
+        assert_eq!(serde_json::from_str::<String>(&json).unwrap(), all);
+    }
+}

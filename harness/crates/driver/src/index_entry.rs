@@ -1,0 +1,55 @@
+//! Fills in the fields that all kinds of index entries have.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use plimsoll_console::text::join;
+use plimsoll_report::Outcome;
+use plimsoll_spec::options::{Key, Overrides};
+use serde::Deserialize;
+
+pub const BUILT_IN: &str = "built-in broker";
+/// The summary of a run or a campaign that has no result.
+pub const NO_REPORT: &str = "Still running, or ended without a report";
+
+/// The opening of a campaign's report, as its JSON file has it.
+#[derive(Deserialize)]
+pub struct StoredHeadline {
+    result: Outcome,
+    headline: String,
+}
+
+impl StoredHeadline {
+    /// Returns the outcome and the summary of a campaign's entry. `stored` is `None` if it has no
+    /// report yet. The report of an unfinished one may be older than its latest runs.
+    pub fn describe(stored: Option<Self>, is_finished: bool) -> (Outcome, String) {
+        match stored {
+            None => (Outcome::Incomplete, NO_REPORT.to_owned()),
+            Some(Self { result, headline }) if is_finished => (result, headline),
+            Some(Self { result, headline }) => (result.unfinished(), headline),
+        }
+    }
+}
+
+/// Returns the first of `names` that exists in `dir`.
+pub fn first_existing(dir: &Path, names: &[&str]) -> Option<String> {
+    let name = names.iter().find(|name| dir.join(name).exists())?;
+    Some((*name).to_owned())
+}
+
+/// Names the distinct values of `--system`, in which `None` is the default.
+pub fn system_names(values: impl IntoIterator<Item = Option<impl AsRef<str>>>) -> String {
+    let names = values.into_iter().map(|value| match value {
+        Some(name) if name.as_ref() != "builtin" => name.as_ref().to_owned(),
+        _ => BUILT_IN.to_owned(),
+    });
+    join(BTreeSet::from_iter(names), ", ")
+}
+
+/// Formats the options that the index has no other column for.
+pub fn settings(overrides: &Overrides) -> String {
+    let shown = overrides
+        .clone()
+        .without(&[Key::System, Key::Out, Key::Format]);
+    shown.flags().trim_start().to_owned()
+}

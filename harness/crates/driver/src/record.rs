@@ -1,0 +1,82 @@
+//! What the log of an audit or a comparison keeps of one run.
+
+use plimsoll_report::figures::DowntimeFigure;
+use plimsoll_report::{Effect, Outcome};
+use plimsoll_run::FinishedRun;
+use serde::{Deserialize, Serialize};
+
+/// One line of the log. `K` is the identity of a run.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct RunRecord<K> {
+    #[serde(flatten)]
+    pub key: K,
+    /// Relative to the campaign's directory.
+    pub run_dir: Option<String>,
+    /// The time since the previous run ended, which includes starting a cluster.
+    pub wall_ms: u64,
+    pub outcome: RunEnd,
+}
+
+impl<K> RunRecord<K> {
+    pub fn finished(&self) -> Option<&FinishedRun> {
+        match &self.outcome {
+            RunEnd::Measured(run) => Some(run),
+            RunEnd::NotApplicable(_) | RunEnd::Unsupported(_) | RunEnd::Error(_) => None,
+        }
+    }
+
+    /// Returns the result of the run.
+    pub fn result(&self) -> Outcome {
+        match &self.outcome {
+            RunEnd::Measured(run) => run.result,
+            RunEnd::NotApplicable(_) => Outcome::NotApplicable,
+            RunEnd::Unsupported(_) => Outcome::Inconclusive,
+            RunEnd::Error(_) => Outcome::HarnessFailed,
+        }
+    }
+
+    /// Returns the path of the run's report, relative to the campaign's directory.
+    pub fn report(&self) -> Option<String> {
+        Some(format!("{}/report.html", self.run_dir.as_ref()?))
+    }
+
+    /// Returns whether another run would be refused for the same reason.
+    pub fn is_refused(&self) -> bool {
+        matches!(
+            self.outcome,
+            RunEnd::NotApplicable(_) | RunEnd::Unsupported(_)
+        )
+    }
+}
+
+/// How a run ended.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RunEnd {
+    Measured(Box<FinishedRun>),
+    /// The incident does not apply to the setup, for this reason.
+    NotApplicable(String),
+    /// The incident applies, but cannot be injected into the setup, for this reason.
+    Unsupported(String),
+    /// The harness failed, for this reason.
+    Error(String),
+}
+
+/// Returns what the log keeps of `run`, as an audit or a comparison reads it.
+pub fn for_log(mut run: FinishedRun) -> FinishedRun {
+    // They can be large, and the run's directory has them.
+    (run.verdict, run.examples) = Default::default();
+    // The campaign's directory may move. A record has a relative path instead.
+    run.dir.clear();
+    // The latency during an incident says how long the incident was.
+    if run.has_scenario && run.unacknowledged.is_none() {
+        run.summary.totals.latency_ms = run.scenario.healthy_latency_ms;
+    }
+    // The records could not be read, so the run is inconclusive about loss. Its outage is certain.
+    if run.scenario.fatal_exit.is_some() {
+        run.result = Outcome::Permitted(Effect::Outage);
+        run.figures.write_downtime = Some(DowntimeFigure::UNTIL_HEALED);
+        run.figures.read_downtime = Some(DowntimeFigure::UNTIL_HEALED);
+    }
+    run
+}
