@@ -32,8 +32,11 @@ const MEASURES: [Measure; 3] = [
 /// A measure that a change made worse, with its lowest and highest value on each side.
 #[derive(Debug, PartialEq, Serialize)]
 pub struct Cost {
+    /// The name of the measure, as a report shows it.
     pub measure: &'static str,
+    /// The range without the change.
     pub before_ms: [f64; 2],
+    /// The range with the change.
     pub after_ms: [f64; 2],
 }
 

@@ -10,6 +10,10 @@ use super::stored::JSON_FILE;
 use plimsoll_driver::index_entry::{StoredHeadline, first_existing, settings, system_names};
 use plimsoll_driver::read_json;
 
+/// Describes the audit in `dir` for the index of a results directory.
+///
+/// # Errors
+/// If its files cannot be read.
 pub fn index_entry(dir: &Path, manifest: AuditManifest) -> anyhow::Result<Entry> {
     let header = manifest.header;
     let overrides = manifest.overrides;

@@ -26,27 +26,27 @@ pub(crate) type AuditDir = CampaignDir<AuditManifest>;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct AuditManifest {
     #[serde(flatten)]
-    pub header: Header,
+    pub(crate) header: Header,
     /// The options that describe the setup.
     #[serde(rename = "options")]
-    pub overrides: Overrides,
+    pub(crate) overrides: Overrides,
     /// Whether only the audit's defaults give the cluster sites, so that its report is not about them.
-    pub has_default_racks: bool,
-    pub incidents: Vec<String>,
+    pub(crate) has_default_racks: bool,
+    pub(crate) incidents: Vec<String>,
     /// Whether the user named the incidents, so that one that does not apply prevents a pass.
-    pub are_required: bool,
+    pub(crate) are_required: bool,
     /// The seed of each incident's first run.
-    pub seed: u64,
-    pub runs: usize,
-    pub thresholds: Thresholds,
+    pub(crate) seed: u64,
+    pub(crate) runs: usize,
+    pub(crate) thresholds: Thresholds,
     /// A copy, so that the audit can be resumed after the original is gone.
-    pub baseline: Option<Baseline>,
+    pub(crate) baseline: Option<Baseline>,
     /// The path that it was copied from.
-    pub baseline_path: Option<PathBuf>,
-    pub reruns: bool,
-    pub notes: Vec<String>,
+    pub(crate) baseline_path: Option<PathBuf>,
+    pub(crate) reruns: bool,
+    pub(crate) notes: Vec<String>,
     /// What the report needs of the file that the setup is a copy of, which may be gone by then.
-    pub settings_file: Option<SettingsFile>,
+    pub(crate) settings_file: Option<SettingsFile>,
 }
 
 impl AuditManifest {

@@ -49,6 +49,9 @@ impl PlanProgress<RunKey> for AuditManifest {
 }
 
 /// Describes the run log of an audit.
+///
+/// # Errors
+/// If the manifest does not describe a valid audit.
 pub fn summarize_log(
     manifest: &AuditManifest,
     records: &[AuditRecord],

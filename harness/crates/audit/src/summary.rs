@@ -24,12 +24,15 @@ pub struct IncidentSummary {
     /// is within the thresholds, and invalid if one has a [`Failure`]. If the incident does not apply, it is neither.
     #[serde(flatten)]
     pub combined: RunSummary,
+    /// Why the incident failed, if it did.
     pub failures: Vec<Failure>,
     /// The number of runs that have a verdict.
     pub runs: usize,
+    /// The number of runs that have a [`Failure`].
     pub failed_runs: usize,
     /// The report of the deciding run, relative to the audit's directory.
     pub evidence: Option<String>,
+    /// The time that all runs took together.
     pub wall_ms: u64,
     /// A site whose loss the runs leave open, if the incident is inconclusive.
     #[serde(skip)]

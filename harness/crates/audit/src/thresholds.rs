@@ -22,17 +22,24 @@ pub struct Thresholds {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FailureKind {
+    /// More records were lost than the limit allows.
     Loss,
+    /// More records were duplicated than the limit allows.
     Duplicates,
+    /// Writes did not resume by themselves.
     WritesStopped,
+    /// Consumers did not resume by themselves.
     ConsumersStopped,
+    /// A downtime was longer than the limit.
     Downtime,
+    /// A guarantee of the configuration was violated.
     Violation,
 }
 
 /// One reason that an incident failed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Failure {
+    /// The limit or guarantee that the incident broke.
     pub kind: FailureKind,
     /// A sentence without its final period.
     pub message: String,

@@ -49,6 +49,10 @@ pub(crate) fn save(
     }
 }
 
+/// Describes the result in `dir` for the index, or returns `None` if `cap` did not write it.
+///
+/// # Errors
+/// If its files cannot be read.
 pub fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
     read_json(&dir.join(FILE))
 }

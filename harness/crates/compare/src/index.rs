@@ -9,6 +9,10 @@ use super::manifest::CompareManifest;
 use plimsoll_driver::index_entry::{StoredHeadline, first_existing, system_names};
 use plimsoll_driver::read_json;
 
+/// Describes the comparison in `dir` for the index of a results directory.
+///
+/// # Errors
+/// If its files cannot be read.
 pub fn index_entry(dir: &Path, mut manifest: CompareManifest) -> anyhow::Result<Entry> {
     let stored = read_json(&dir.join("compare.json"))?;
     let (outcome, summary) = StoredHeadline::describe(stored, manifest.header.finished);

@@ -14,28 +14,28 @@ pub(crate) type CompareDir = CampaignDir<CompareManifest>;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct CompareManifest {
     #[serde(flatten)]
-    pub header: Header,
+    pub(crate) header: Header,
     #[serde(rename = "options")]
-    pub matrix: Matrix,
+    pub(crate) matrix: Matrix,
     /// Whether the systems are compose files that all have racks or a mirror. A merge may not have those files.
-    pub varies_compose_sites: bool,
+    pub(crate) varies_compose_sites: bool,
     /// The incidents that the user named.
-    pub incidents: Vec<String>,
+    pub(crate) incidents: Vec<String>,
     /// The value of `--runs`, across all shards.
-    pub runs: Option<usize>,
+    pub(crate) runs: Option<usize>,
 }
 
 /// The identity of a run.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct RunKey {
     /// Counts from 0.
-    pub configuration: usize,
+    pub(crate) configuration: usize,
     /// `None` if the options choose the faults, and for a load run.
-    pub incident: Option<String>,
-    pub seed: u64,
+    pub(crate) incident: Option<String>,
+    pub(crate) seed: u64,
     /// Present for a load run. Counts from 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub load_pass: Option<usize>,
+    pub(crate) load_pass: Option<usize>,
 }
 
 impl RunKey {

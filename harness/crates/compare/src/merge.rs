@@ -14,6 +14,9 @@ use plimsoll_driver::Shards;
 use plimsoll_driver::read_json;
 
 /// Merges the shards at `paths` into a new directory in `out`.
+///
+/// # Errors
+/// If the shards do not belong together, or I/O fails.
 pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Exit> {
     let shards = Shards::<CompareManifest>::load(paths)?;
     let comparison = Comparison::new(&shards.merged)?;

@@ -115,6 +115,9 @@ impl PlanProgress<RunKey> for Comparison {
 }
 
 /// Describes the run log of a comparison.
+///
+/// # Errors
+/// If the manifest does not describe a valid comparison.
 pub fn summarize_log(
     manifest: &CompareManifest,
     records: &[CompareRecord],

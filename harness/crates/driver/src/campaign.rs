@@ -13,6 +13,7 @@ use super::record::RunRecord;
 
 /// A campaign that this process is running.
 pub struct Campaign<M> {
+    /// Its directory, which this process has locked.
     pub dir: CampaignDir<M>,
     /// Set by the first signal.
     pub interrupted: Arc<AtomicBool>,
@@ -20,6 +21,9 @@ pub struct Campaign<M> {
 
 impl<M: Manifest> Campaign<M> {
     /// Announces the campaign in `dir`, which may be new or resumed, and starts to handle signals.
+    ///
+    /// # Errors
+    /// If the signal handlers cannot be installed, or the directory is not writable.
     pub fn start(dir: CampaignDir<M>) -> anyhow::Result<Self> {
         let shard = dir.manifest.header().shard.label_suffix();
         say!("{}: {}{shard}", M::COMMAND, dir.path().display());
@@ -28,11 +32,15 @@ impl<M: Manifest> Campaign<M> {
         Ok(Self { dir, interrupted })
     }
 
+    /// Returns whether a signal has asked the campaign to stop.
     pub fn is_interrupted(&self) -> bool {
         self.interrupted.load(Ordering::Relaxed)
     }
 
     /// Executes the runs that `plan` lacks. Returns all records, including those from before a resume.
+    ///
+    /// # Errors
+    /// If the run log cannot be read or written, or the first runs all fail to start.
     pub fn execute<P>(&self, plan: &P, pace: Pace) -> anyhow::Result<Vec<RunRecord<P::Key>>>
     where
         P: RunPlan,
@@ -46,6 +54,9 @@ impl<M: Manifest> Campaign<M> {
     }
 
     /// Stores whether the campaign has run to completion.
+    ///
+    /// # Errors
+    /// If the manifest cannot be written.
     pub fn finish(&mut self, is_complete: bool) -> anyhow::Result<()> {
         self.dir.manifest.header_mut().finished = is_complete;
         self.dir.manifest.write(self.dir.path())

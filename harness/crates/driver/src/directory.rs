@@ -26,6 +26,7 @@ pub const LOG_FILE: &str = "runs.jsonl";
 /// A campaign directory, locked until this value is dropped or the process exits.
 #[derive(Debug)]
 pub struct CampaignDir<M> {
+    /// The parameters of the campaign.
     pub manifest: M,
     path: PathBuf,
     log: File,
@@ -34,6 +35,9 @@ pub struct CampaignDir<M> {
 
 impl<M: Manifest> CampaignDir<M> {
     /// Starts a campaign in `path`, which is in a results directory and must not contain one already.
+    ///
+    /// # Errors
+    /// If the directory is in use, already has a campaign or is not writable.
     pub fn create(path: &Path, manifest: M) -> anyhow::Result<Self> {
         ensure!(
             !M::exists(path),
@@ -50,6 +54,9 @@ impl<M: Manifest> CampaignDir<M> {
 
     /// Reopens a campaign as unfinished, with `update` applied to its manifest. The runs that were in
     /// progress are removed.
+    ///
+    /// # Errors
+    /// If there is no campaign, another process runs it, or another version started it.
     pub fn resume(path: &Path, update: impl FnOnce(&mut M)) -> anyhow::Result<Self> {
         ensure!(
             M::exists(path),
@@ -103,6 +110,7 @@ impl<M: Manifest> CampaignDir<M> {
         })
     }
 
+    /// Returns the location of the directory.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -125,11 +133,17 @@ impl<M: Manifest> CampaignDir<M> {
     }
 
     /// Returns the completed runs.
+    ///
+    /// # Errors
+    /// If the run log cannot be read or parsed.
     pub fn records(&self) -> anyhow::Result<Vec<M::Record>> {
         read_log::<M>(&self.path)
     }
 
     /// Appends `records` to the run log and syncs it.
+    ///
+    /// # Errors
+    /// If the run log cannot be written.
     pub fn append(&self, records: &[M::Record]) -> anyhow::Result<()> {
         let mut lines = Vec::new();
         for record in records {
@@ -143,6 +157,9 @@ impl<M: Manifest> CampaignDir<M> {
     }
 
     /// Replaces the file `name` atomically.
+    ///
+    /// # Errors
+    /// If the file cannot be written.
     pub fn write(&self, name: &str, text: &str) -> anyhow::Result<()> {
         Ok(replace(&self.path.join(name), text.as_bytes())?)
     }
@@ -172,12 +189,18 @@ fn open_append(path: &Path) -> anyhow::Result<File> {
 }
 
 /// Reads the completed runs without locking, so the campaign may be running.
+///
+/// # Errors
+/// If the run log cannot be read or parsed.
 pub fn read_log<M: Manifest>(dir: &Path) -> anyhow::Result<Vec<M::Record>> {
     let path = dir.join(LOG_FILE);
     parse_log(&read_complete_lines(&path)?).with_context(|| format!("parsing {}", path.display()))
 }
 
 /// Parses JSON lines, skipping empty ones.
+///
+/// # Errors
+/// If a line is not a record.
 pub fn parse_log<R: DeserializeOwned>(bytes: &[u8]) -> anyhow::Result<Vec<R>> {
     let lines = bytes.split(|byte| *byte == b'\n').zip(1_u64..);
     lines

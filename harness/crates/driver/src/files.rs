@@ -13,11 +13,17 @@ pub fn entries(dir: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 }
 
 /// Reads a small regular file.
+///
+/// # Errors
+/// If the file is missing, unreadable or not a regular file.
 pub fn read_text(file: &Path) -> anyhow::Result<String> {
     plimsoll_broker::small_file::read(file).with_context(|| format!("reading {}", file.display()))
 }
 
 /// Parses `file`, or returns `None` if it does not exist.
+///
+/// # Errors
+/// If the file is unreadable or malformed.
 pub fn read_json<T: DeserializeOwned>(file: &Path) -> anyhow::Result<Option<T>> {
     if !file.exists() {
         return Ok(None);
@@ -28,6 +34,9 @@ pub fn read_json<T: DeserializeOwned>(file: &Path) -> anyhow::Result<Option<T>> 
 }
 
 /// Checks that `out` is writable without creating it, so that a long search cannot lose its result.
+///
+/// # Errors
+/// If it is not.
 pub fn check_writable(out: &Path) -> anyhow::Result<()> {
     let nearest = out.ancestors().find(|dir| dir.exists());
     let probe = nearest

@@ -8,6 +8,7 @@ use plimsoll_report::Outcome;
 use plimsoll_spec::options::{Key, Overrides};
 use serde::Deserialize;
 
+/// What the index calls the system of a campaign that names none.
 pub const BUILT_IN: &str = "built-in broker";
 /// The summary of a run or a campaign that has no result.
 pub const NO_REPORT: &str = "Still running, or ended without a report";

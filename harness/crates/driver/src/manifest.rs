@@ -22,6 +22,7 @@ pub struct Header {
     pub version: String,
     /// The start time in RFC 3339 format.
     pub started_utc: String,
+    /// The part of the runs that this machine executes.
     #[serde(default, skip_serializing_if = "Shard::is_whole")]
     pub shard: Shard,
     /// Whether the campaign ran to completion.
@@ -49,6 +50,9 @@ impl Header {
 
     /// Refuses to build on the campaign at `path` if another version started it. Its runs may have
     /// passed tests that were weaker than those of the same name are now.
+    ///
+    /// # Errors
+    /// A usage error that names both versions.
     pub fn check_version(&self, path: &Path) -> anyhow::Result<()> {
         let current = current_version();
         ensure!(
@@ -102,10 +106,13 @@ pub trait Manifest: Clone + Serialize + DeserializeOwned {
     /// One line of the run log.
     type Record: Serialize + DeserializeOwned;
 
+    /// Returns the fields that every manifest has.
     fn header(&self) -> &Header;
 
+    /// Like [`Self::header`], for changing them.
     fn header_mut(&mut self) -> &mut Header;
 
+    /// Returns the parameters on which all shards must agree.
     fn identity(&self) -> Identity;
 
     /// Returns the record's run directory, which is relative to the campaign directory.
@@ -116,10 +123,15 @@ pub trait Manifest: Clone + Serialize + DeserializeOwned {
         path.join(format!("{}-plan.json", Self::COMMAND))
     }
 
+    /// Returns whether the directory has a manifest of this command.
     fn exists(path: &Path) -> bool {
         Self::file(path).exists()
     }
 
+    /// Reads the manifest.
+    ///
+    /// # Errors
+    /// If it is missing or malformed.
     fn read(path: &Path) -> anyhow::Result<Self> {
         let file = Self::file(path);
         serde_json::from_str(&read_text(&file)?)
@@ -127,11 +139,15 @@ pub trait Manifest: Clone + Serialize + DeserializeOwned {
     }
 
     /// Replaces the manifest atomically.
+    ///
+    /// # Errors
+    /// If the file cannot be written.
     fn write(&self, path: &Path) -> anyhow::Result<()> {
         let text = serde_json::to_string_pretty(self)? + "\n";
         Ok(replace(&Self::file(path), text.as_bytes())?)
     }
 
+    /// Returns the file that a process locks while it runs the campaign.
     fn lock_file(path: &Path) -> PathBuf {
         path.join(format!("{}.lock", Self::COMMAND))
     }

@@ -78,6 +78,9 @@ impl<M: Manifest> StoredShard<M> {
 
 impl<M: Manifest> Shards<M> {
     /// Loads the shards at `paths`. Duplicate or mismatched shards are a usage error.
+    ///
+    /// # Errors
+    /// If a manifest cannot be read, or the shards do not belong together.
     pub fn load(paths: &[PathBuf]) -> anyhow::Result<Self> {
         let parts = paths
             .iter()
@@ -107,6 +110,9 @@ impl<M: Manifest> Shards<M> {
 
     /// Returns the records of all shards. Run directories stay where they are, and their paths are
     /// made relative to `merged_dir`.
+    ///
+    /// # Errors
+    /// If a run log cannot be read.
     pub fn records(&self, merged_dir: &Path) -> anyhow::Result<Vec<M::Record>> {
         let merged_dir = canonicalize(merged_dir)?;
         let mut records = Vec::new();

@@ -22,8 +22,11 @@ use serde_json::Value;
 pub enum Medium {
     /// A terminal that needs abbreviated column names.
     NarrowTerminal,
+    /// A terminal with room for the full column names.
     Terminal,
+    /// A Markdown file, such as the summary of a CI job.
     Markdown,
+    /// A page, which can have links and charts.
     Html,
 }
 
@@ -56,6 +59,9 @@ impl Medium {
 }
 
 /// Gives the campaign in `dir` a page unless it has one, so that the pages of its runs can link to it.
+///
+/// # Errors
+/// If the page cannot be written.
 pub fn reserve_page(dir: &Path, command: &str) -> anyhow::Result<()> {
     let page = dir.join(links::campaign_page(command));
     if !page.exists() {
@@ -66,6 +72,9 @@ pub fn reserve_page(dir: &Path, command: &str) -> anyhow::Result<()> {
 
 /// Writes the result of `command` to `dir` as JSON, Markdown and HTML. It prints `brief`, after the whole
 /// `document` if `format` asks for that.
+///
+/// # Errors
+/// If a file cannot be written.
 pub fn publish(
     dir: &Path,
     command: &str,
@@ -121,6 +130,9 @@ fn full_text(document: &Document, brief: Brief, screen: Screen) -> String {
 }
 
 /// Prints `json` to stdout if `format` selects it.
+///
+/// # Errors
+/// If standard output cannot be written.
 pub fn print_json(format: Format, json: &str) -> anyhow::Result<()> {
     if format == Format::Json {
         writeln!(std::io::stdout(), "{}", printable_json(json)).context("writing to stdout")?;

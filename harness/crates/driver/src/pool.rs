@@ -21,6 +21,9 @@ pub trait Strategy: Send {
 
     /// Returns the next job, or `None` to stop the calling worker. A worker calls this again after
     /// each job, so a result may give rise to a follow-up job.
+    ///
+    /// # Errors
+    /// If the next job cannot be prepared. No further job starts then.
     fn next_job(&mut self) -> anyhow::Result<Option<Self::Job>>;
 
     /// Returns whether a worker that got no job should ask again in a moment, instead of stopping.
@@ -29,6 +32,9 @@ pub trait Strategy: Send {
     }
 
     /// Records a result. Results arrive in order of completion. After an error, no job starts.
+    ///
+    /// # Errors
+    /// If the result cannot be stored.
     fn record(&mut self, output: Self::Output) -> anyhow::Result<()>;
 }
 
@@ -116,6 +122,9 @@ impl<'a> Pool<'a> {
 
     /// Like [`Self::map`], but starts no further item once a result `is_last`. Returns the results by
     /// index. Items start in order, so every item before a last one has a result too.
+    ///
+    /// # Errors
+    /// The first error of an item.
     pub fn map_until<T: Sync, U: Send>(
         self,
         items: &[T],
@@ -134,6 +143,9 @@ impl<'a> Pool<'a> {
     }
 
     /// Calls `step` on each worker until it returns `false` there, or fails on any worker.
+    ///
+    /// # Errors
+    /// The first error of `step`.
     fn repeat(self, step: &(dyn Fn() -> anyhow::Result<bool> + Sync)) -> anyhow::Result<()> {
         let failure = std::sync::OnceLock::new();
         let work = || {

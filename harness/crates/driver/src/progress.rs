@@ -90,6 +90,7 @@ pub struct ListProgress {
 }
 
 impl ListProgress {
+    /// Starts to show the progress of `command`, which has `total` runs.
     pub fn new(command: &'static str, total: usize) -> Self {
         Self {
             command,
@@ -212,14 +213,19 @@ pub fn numbered_lines<K>(plan: &dyn PlanProgress<K>, records: &[RunRecord<K>]) -
 
 /// The state of a campaign that another process may be running.
 pub struct Snapshot {
+    /// One line that says how far the campaign is.
     pub headline: String,
     /// One line per completed run.
     pub runs: Vec<String>,
+    /// Whether a process holds its lock.
     pub is_running: bool,
 }
 
 impl Snapshot {
     /// Reads the campaign in `dir` without locking it.
+    ///
+    /// # Errors
+    /// If its manifest or its run log cannot be read.
     pub fn read<M: Manifest>(
         dir: &Path,
         summarize: impl FnOnce(&M, &[M::Record]) -> anyhow::Result<LogSummary>,

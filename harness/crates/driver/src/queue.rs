@@ -29,6 +29,10 @@ pub trait RunPlan: Sync {
     /// Returns the runs to execute next, in order.
     fn missing(&self, records: &[RunRecord<Self::Key>]) -> Vec<Self::Key>;
 
+    /// Returns the spec of the run `key`, which may depend on earlier runs.
+    ///
+    /// # Errors
+    /// If the run does not apply to the setup, or its options are invalid. The log records the reason.
     fn resolve(&self, key: &Self::Key, records: &[RunRecord<Self::Key>])
     -> anyhow::Result<RunSpec>;
 

@@ -8,16 +8,19 @@ use serde::{Deserialize, Serialize};
 /// One line of the log. `K` is the identity of a run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RunRecord<K> {
+    /// Which run of the plan this is.
     #[serde(flatten)]
     pub key: K,
     /// Relative to the campaign's directory.
     pub run_dir: Option<String>,
     /// The time since the previous run ended, which includes starting a cluster.
     pub wall_ms: u64,
+    /// Its measurements, or why it has none.
     pub outcome: RunEnd,
 }
 
 impl<K> RunRecord<K> {
+    /// Returns the measurements, if the run reached a verdict.
     pub fn finished(&self) -> Option<&FinishedRun> {
         match &self.outcome {
             RunEnd::Measured(run) => Some(run),
@@ -53,6 +56,7 @@ impl<K> RunRecord<K> {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RunEnd {
+    /// The run reached a verdict.
     Measured(Box<FinishedRun>),
     /// The incident does not apply to the setup, for this reason.
     NotApplicable(String),

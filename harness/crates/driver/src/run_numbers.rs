@@ -19,6 +19,7 @@ pub struct RunNumbers {
 }
 
 impl RunNumbers {
+    /// Starts at the first number of `shard`.
     pub fn new(shard: Shard) -> Self {
         Self {
             shard,
@@ -47,6 +48,7 @@ impl RunNumbers {
         self.claimed.remove(&number);
     }
 
+    /// Records that the run `number` has ended.
     pub fn complete(&mut self, number: u64) {
         self.release(number);
         let index = self.shard.local_index(number);

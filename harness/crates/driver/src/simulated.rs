@@ -11,7 +11,9 @@ use plimsoll_spec::options::Overrides;
 
 /// A validated test that can be simulated with any seed.
 pub struct SimulatedTest {
+    /// The run, apart from its seed.
     pub spec: RunSpec,
+    /// The timers of the run that do not have their defaults.
     pub changed_timers: ChangedTimers,
     system: ResolvedSystem,
 }
@@ -42,6 +44,9 @@ impl SimulatedTest {
     }
 
     /// Prepares the run with this `seed`.
+    ///
+    /// # Errors
+    /// If the spec cannot be simulated.
     pub fn simulation(&self, seed: u64) -> anyhow::Result<Simulation<'_>> {
         Simulation::new(&self.spec, &self.system, seed)
     }

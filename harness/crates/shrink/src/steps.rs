@@ -18,6 +18,9 @@ const FEW_STEPS: usize = 8;
 pub type Test<'a> = dyn FnMut(&[Step]) -> anyhow::Result<bool> + 'a;
 
 /// Returns the fewest steps found for which `reproduces` holds. It must hold for `steps`.
+///
+/// # Errors
+/// The first error of `reproduces`.
 pub fn reduce_steps(steps: Vec<Step>, reproduces: &mut Test<'_>) -> anyhow::Result<Vec<Step>> {
     let mut reduction = Reduction { steps, reproduces };
     reduction.remove_batches_of_groups()?;

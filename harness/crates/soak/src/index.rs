@@ -24,6 +24,10 @@ struct StoredConfiguration {
     writes_unavailable_ms_max: Option<u64>,
 }
 
+/// Describes the soak in `dir` for the index of a results directory.
+///
+/// # Errors
+/// If its files cannot be read.
 pub fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<Entry> {
     let tests = manifest.to_suite().unwrap_or_default();
     let header = manifest.header;

@@ -13,6 +13,9 @@ use super::strategy::SoakStrategy;
 use plimsoll_driver::Shards;
 
 /// Merges the shards at `paths` into a new directory in `out`.
+///
+/// # Errors
+/// If the shards do not belong together, or I/O fails.
 pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Exit> {
     let shards = Shards::<SoakManifest>::load(paths)?;
     let parts = &shards.parts;

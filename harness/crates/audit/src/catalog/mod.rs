@@ -108,6 +108,9 @@ pub fn default_max_lost(options: &Options) -> u64 {
 }
 
 /// Returns the incidents in `only`, or else the defaults, without those in `skip`.
+///
+/// # Errors
+/// If a name is not in the catalog.
 pub fn select(
     only: &[String],
     skip: &[String],
@@ -153,6 +156,9 @@ fn test_on_one_cluster(
 }
 
 /// Resolves the test of an incident that applies to every setup of this kind.
+///
+/// # Errors
+/// If the options are invalid.
 pub fn resolve_any_incident(setup: &Overrides) -> anyhow::Result<RunSpec> {
     let incident = Catalog::of(&setup.options()).any_incident;
     resolve(&for_incident(setup, incident, None)?)

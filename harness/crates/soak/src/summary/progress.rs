@@ -19,6 +19,9 @@ use plimsoll_driver::progress::{LogSummary, extrapolate};
 const INDENT: &str = "       ";
 
 /// Describes the run log of a soak.
+///
+/// # Errors
+/// If the files of the soak cannot be read.
 pub fn summarize_log(manifest: &SoakManifest, lines: &[Record]) -> anyhow::Result<LogSummary> {
     let mut ledger = Ledger::new(&manifest.to_suite()?, manifest.header.shard);
     let mut runs = Vec::new();
