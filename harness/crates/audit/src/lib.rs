@@ -1,7 +1,29 @@
-//! Runs a catalog of incidents against one setup, and verifies a configuration change for each
-//! incident that it does not survive.
+//! `plimsoll audit`: runs a catalog of incidents against one setup, and verifies a change for each incident
+//! that the setup does not survive.
 //!
-//! Data flows in one direction, and each stage imports only earlier ones:
+//! An *incident* is a bundled scenario in `harness/scenarios/audit`, such as `power-outage`. The
+//! [`catalog`] says which of them apply to a cluster, an application or a mirror. An application first gets
+//! two control runs without faults, which `docs/design/pipeline.md` describes.
+//!
+//! # One incident, from its run to its fix
+//!
+//! Take a Compose file with one broker, whose data directory is not on a volume.
+//!
+//! 1. The audit runs `recreated-containers`. All 137 acknowledged records are gone afterward.
+//! 2. [`Thresholds`] compares the run with the user's limits. By default this loss is too much, so the
+//!    incident has a [`Failure`](thresholds::Failure).
+//! 3. `recommendation` reads the cause, which is the missing volume, and proposes a change.
+//! 4. `reruns` asks for the same incident with that change. Only if that run passes does the report call
+//!    the change *verified*.
+//! 5. The recommended changes are also run together on a new cluster, and `output` writes them to files.
+//!
+//! No step keeps state. `evaluate` takes the manifest and the run log, and returns the result so far with the
+//! runs that it still lacks. The driver executes those and asks again, so a resumed audit reaches the same
+//! result. The tests use this too: they compute imaginary runs instead of starting clusters.
+//!
+//! # Where to look
+//!
+//! Start with `evaluate.rs`. Data flows in one direction, and each stage imports only earlier ones:
 //!
 //! | Stage | Modules |
 //! |---|---|
@@ -12,8 +34,7 @@
 //! | The result, and the runs that it still lacks | `evaluate`, `plan` |
 //! | What the user gets | `script`, `report`, `junit`, `output` |
 //!
-//! `evaluate` needs only the manifest and the run log. The driver executes the runs that it lacks until
-//! none is missing, so resuming needs no other state.
+//! The public modules are those that `compare` shares.
 
 #[macro_use]
 extern crate plimsoll_console;

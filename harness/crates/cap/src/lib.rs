@@ -1,5 +1,24 @@
-//! Runs the same workload and network partitions under each replication scheme, to compare their
-//! consistency and availability.
+//! `plimsoll cap`: runs the same workload and network partitions under each replication scheme, to compare
+//! their consistency and availability.
+//!
+//! During a partition, a store can refuse the clients on the minority side, or serve them and risk anomalies
+//! (Gilbert and Lynch, 2002). This crate measures which of the two a store did, whatever it claims.
+//!
+//! Take a store whose node n3 is cut off, with clients on both sides. If the clients of n3 get errors and the
+//! history is linearizable, the store is *CP*. If they go on reading and writing, it is *AP*. If they get
+//! errors and there are anomalies too, it is *neither*. A Raft leader that is cut off still responds until it
+//! notices, so availability is a share of the partition's duration, and a share in the middle decides nothing.
+//!
+//! | Step | Module |
+//! |---|---|
+//! | One row for each [`Scheme`] of the built-in broker, and for each third-party system | `rows` |
+//! | One run for each row, of the scenario in `cuts.toml` | `run` |
+//! | How long each side was served | `figures` |
+//! | CP, AP or neither. Read this first | `classification` |
+//! | The table and the page | `report`, `output` |
+//!
+//! With round-trip times in [`CapOptions`], `latency` measures instead what each scheme costs while there is
+//! no partition.
 
 #[macro_use]
 extern crate plimsoll_console;

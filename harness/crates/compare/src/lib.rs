@@ -1,7 +1,23 @@
-//! Runs the same incidents, or the same random faults, under several configurations.
+//! `plimsoll compare`: runs the same incidents, or the same random faults, under several configurations.
 //!
-//! A comparison is an [audit](plimsoll_audit)'s catalog times configurations, and uses the audit's
-//! summaries and tables. A load run without faults then measures how fast each configuration writes.
+//! A *configuration* is one combination of the values that the user listed. `--acks 1,all --min-insync 1,2`
+//! has four. A comparison is an [audit](plimsoll_audit)'s catalog times those configurations, and uses the
+//! audit's summaries and tables.
+//!
+//! # What makes a comparison fair
+//!
+//! Say that `acks=1` loses records when a leader is isolated, and `acks=all` stops writing while followers
+//! lag. If a table took each configuration's worst downtime, it would put two different incidents side by
+//! side, and blame `acks=all` for the difference between them. So:
+//!
+//! - Figures that stand side by side come from the same incident.
+//! - Only measured figures are ranked. One that our healing ended says "until healed".
+//! - A setting that no incident exercised is not recommended, however well its runs went (`exercised`).
+//! - Speed comes from a separate *load run* without faults, while no other run uses the machine (`load`).
+//!
+//! # Where to look
+//!
+//! Start with `comparison.rs`, which turns the options into a list of runs.
 //!
 //! | Question | Modules |
 //! |---|---|

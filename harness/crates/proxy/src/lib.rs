@@ -1,8 +1,31 @@
 //! A Kafka-aware proxy that injects request faults, and records the requests of the clients under test.
 //!
-//! Each client connection maps to one broker connection, whose messages are never reordered or
-//! repeated. The proxy runs inside the client's network namespace, so network faults apply to its
-//! broker connections, and brokers see the client's address.
+//! The worst moment for a client is when a broker has applied its request, and the response is lost. A
+//! partition or a kill hits that moment only by luck. The proxy reads the protocol, so it can hit it on
+//! purpose. This is the fault `drop-response` on a Produce request:
+//!
+//! ```text
+//! client                proxy                 broker
+//!   | -- Produce 7 ------> | -- Produce 7 ------> |  appends record 7
+//!   | <- connection reset  | <- offset 3 -------- |
+//!   | -- Produce 7 ------> | -- Produce 7 ------> |  appends it again, unless the producer is idempotent
+//! ```
+//!
+//! `nemesis` arms a rule, `rules` selects the request, and `relay` acts on it. The fault counts as installed
+//! only after it has hit a request. Start with `relay`, which forwards the messages of one connection.
+//!
+//! Each client connection maps to one broker connection, whose messages are never reordered or repeated.
+//! `rewrite` replaces the brokers' addresses in responses, so that a client cannot bypass the proxy. The proxy
+//! runs inside the client's network namespace, so network faults apply to its broker connections, and brokers
+//! see the client's address.
+//!
+//! # The request log
+//!
+//! `recorder` reports each request when it arrives and when it ends, and the entries go into the history as
+//! the [`request_log`]. From it, the checkers learn what an application or a client library really did, such
+//! as a commit that came before the output. `plimsoll up` and applications write the log as they run. A client
+//! library's latest 100,000 entries are written at the end, which bounds the history. The requests also show
+//! at which moments a crash of an application could lose inputs, and `aim` times a crash for one of them.
 
 mod aim;
 mod frame;

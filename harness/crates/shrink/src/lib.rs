@@ -1,4 +1,23 @@
-//! Reduces a run with an anomaly to a small scenario that still reproduces it.
+//! `plimsoll shrink`: reduces a run with an anomaly to a small scenario that still reproduces it.
+//!
+//! A random run that loses a record may have had twenty faults, of which two mattered. To find those two, we
+//! remove something, run the rest, and keep the removal if the anomaly is still there. That is delta debugging
+//! (Zeller and Hildebrandt, 2002).
+//!
+//! ```text
+//! pause n2, isolate n1, kill n3, kill n1   loses records
+//!                       kill n3, kill n1   does not, so the first half stays
+//! pause n2, isolate n1                     does not, so the second half stays
+//!           isolate n1, kill n3, kill n1   loses records, so the pause goes
+//!           isolate n1,          kill n1   loses records, and nothing more can go
+//! ```
+//!
+//! A `Case` has the settings and the steps that may change, and a `Target` is the anomaly that must remain.
+//! The `Oracle` says whether a case still shows the target. Removing a step shifts the timing of all that
+//! follows, so a simulated case gets several seeds before it counts as harmless.
+//!
+//! Start with `reduce.rs`, whose passes remove steps, shorten times and reset settings until none of them
+//! makes progress. The pass for steps is [`reduce_steps`], which a soak also uses on its findings.
 
 #[macro_use]
 extern crate plimsoll_console;

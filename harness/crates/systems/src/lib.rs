@@ -1,4 +1,31 @@
-//! The bundled systems: TOML descriptions, Apache Kafka, client libraries and their downloads.
+//! The bundled systems and client libraries: where to get each, and how to start it.
+//!
+//! The engine tests whatever implements its `System` trait. Most systems need no Rust for that. They have a
+//! [`Description`], which is a TOML file in the top-level directory `systems`. This is the start of the one
+//! for Redis:
+//!
+//! ```toml
+//! name = "Redis {version} with Sentinel"
+//! speaks = "redis"
+//!
+//! [[guarantees]]
+//! level = "eventual"
+//! keeps_acknowledged = false
+//!
+//! [programs]
+//! redis_server = { file = "redis-server", package = "redis-server", version = "--version" }
+//! ```
+//!
+//! `speaks` selects the client, and `guarantees` tells the checker that a lost write is permitted here. The
+//! rest of the file has the commands and configuration files of a node, as [`Template`]s. [`TomlSystem`] fills
+//! in each node's addresses and directories. A user's own file works in the same way as a bundled one, and
+//! `docs/reference/systems.md` has the format.
+//!
+//! | Question | Answered by |
+//! |---|---|
+//! | What does `--system` name? Read this first | [`SystemChoice`] |
+//! | Where does Apache Kafka come from? | [`Kafka`], which downloads its jars into the cache |
+//! | Where does the library of `--client` come from? | [`client_library`], which also builds its adapter |
 
 #[macro_use]
 extern crate plimsoll_console;
