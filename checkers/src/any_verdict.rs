@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use plimsoll_checkers_clients::library_causes::{self, ExampleFinding};
 use plimsoll_checkers_core::coverage::NotTested;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::request_log::RequestLog;
 use plimsoll_checkers_core::history::{History, Model};
 use plimsoll_checkers_core::measures::{Latency, Outages};
+use plimsoll_checkers_core::timeline::Timeline;
 use plimsoll_checkers_core::verdict::{AnomalySummary, ModelVerdict, Totals, Validity};
 use plimsoll_checkers_key_value::StoreVerdict;
 use plimsoll_checkers_log::LogVerdict;
@@ -83,32 +83,17 @@ impl AnyVerdict {
     }
 
     /// Finds the causes that the history alone left open, as far as a client library's requests allow.
-    pub(crate) fn refine(&mut self, history: &History) {
-        let Some(request_log) = self.library_requests(history) else {
-            return;
-        };
+    pub(crate) fn refine(&mut self, history: &History, timeline: &Timeline) {
         match self {
-            Self::Log(verdict) => library_causes::refine_log(verdict, history, request_log),
-            Self::Model(verdict) => {
-                library_causes::refine(&mut verdict.findings, history, request_log)
-            }
+            Self::Log(verdict) => library_causes::refine_log(verdict, history, timeline),
+            Self::Model(verdict) => library_causes::refine(verdict, history, timeline),
             Self::KeyValue(_) => {}
         }
     }
 
     /// Returns an example of each distinct violation, with the requests around it.
-    pub fn explain(&self, history: &History) -> Vec<ExampleFinding> {
-        let request_log = self.library_requests(history);
-        with_inner!(self, verdict => library_causes::explain(verdict, history, request_log))
-    }
-
-    /// Returns the requests of the client library, if they were recorded and the run did not pass.
-    fn library_requests<'h>(&self, history: &'h History) -> Option<&'h RequestLog> {
-        let setup = history.header()?.setup.as_ref()?;
-        if setup.uses_client_library != Some(true) || self.valid() == Validity::Valid {
-            return None;
-        }
-        history.request_log()
+    pub fn explain(&self, history: &History, timeline: &Timeline) -> Vec<ExampleFinding> {
+        with_inner!(self, verdict => library_causes::explain(verdict, history, timeline))
     }
 
     /// Returns the listed findings, violations first.

@@ -200,6 +200,6 @@ pub fn check_all(
     for checker in rest {
         merged.merge(run(checker.as_ref())?);
     }
-    merged.refine(history);
+    merged.refine(history, &timeline);
     Ok(merged)
 }

@@ -239,6 +239,7 @@ fn first_sent_ns(sends: &[Progress], offset: i64) -> u64 {
 mod tests {
     use plimsoll_checkers_core::history::History;
     use plimsoll_checkers_core::history::pipeline::{CommittedOffsets, ControlRuns, Observation};
+    use plimsoll_checkers_core::timeline::Timeline;
     use serde_json::json;
 
     use super::*;
@@ -265,7 +266,7 @@ mod tests {
     /// `inputs_per_step` inputs of input-1 every 100 ms. That partition has a deep backlog of `backlog` inputs.
     fn downtime_beside_ms(backlog: i64, inputs_per_step: i64) -> Option<u64> {
         let history = history_with_backlog(backlog, inputs_per_step, None);
-        of_consumers(&Facts::new(&history).unwrap()).worst_ms()
+        of_consumers(&Facts::new(&history, &Timeline::new(&history)).unwrap()).worst_ms()
     }
 
     fn history_with_backlog(backlog: i64, inputs_per_step: i64, input_us: Option<u64>) -> History {
@@ -298,7 +299,7 @@ mod tests {
     #[test]
     fn the_work_before_a_commit_lasts_as_long_as_its_inputs_usually_take() {
         let history = history_with_backlog(25, 10, Some(4_000));
-        let periods_ns = backlog_work(&Facts::new(&history).unwrap());
+        let periods_ns = backlog_work(&Facts::new(&history, &Timeline::new(&history)).unwrap());
         let length_ms = |period: &Range<u64>| (period.end - period.start) / MILLISECOND_NS;
         assert_eq!(
             Vec::from_iter(periods_ns.iter().map(length_ms)),

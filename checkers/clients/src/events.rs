@@ -4,13 +4,11 @@ use std::ops::RangeInclusive;
 
 use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::history::calls::ConsumerCall;
-use plimsoll_checkers_core::history::member::{CLOSE, COMMIT, CONNECT, Connected};
+use plimsoll_checkers_core::history::member::{CLOSE, COMMIT};
 use plimsoll_checkers_core::history::txn::{EMPTY_TXN, TXN};
-use plimsoll_checkers_core::history::{History, HistoryError, Op, Operation};
+use plimsoll_checkers_core::history::{History, HistoryError, Moment, Op, Operation};
 use plimsoll_checkers_core::statistics::seconds;
 use serde::de::DeserializeOwned;
-
-use crate::time::ms_to_ns;
 
 /// The name of the operation that returns records.
 pub(crate) const POLL: &str = "poll";
@@ -44,9 +42,9 @@ pub(crate) fn member(op: &Op) -> &str {
     op.client.as_deref().unwrap_or_default()
 }
 
-/// Formats the time of `op`.
-pub(crate) fn at(op: &Op) -> String {
-    seconds(op.time)
+/// Formats the time of `event`.
+pub(crate) fn at(event: impl Into<Moment>) -> String {
+    seconds(event.into().time_ns)
 }
 
 /// Returns the cause of something that happened during or after `call`.
@@ -97,17 +95,6 @@ pub(crate) fn offset_ranges(records: &[(i64, i64)]) -> impl Iterator<Item = Rang
             let (last, _) = chunk[chunk.len() - 1];
             first..=last
         })
-}
-
-/// Returns what the first member said about its library when it connected. All members use that library.
-pub(crate) fn first_connection(history: &History) -> Option<Connected> {
-    let connect = history.ok_operations(CONNECT).next()?;
-    parse_value(connect.completion?).ok()
-}
-
-/// Returns how long a member may be silent before it is evicted, if its library has said so.
-pub(crate) fn patience_ns(history: &History) -> Option<u64> {
-    first_connection(history)?.patience_ms.map(ms_to_ns)
 }
 
 /// Returns the ids of the inputs that a transaction without records has consumed.

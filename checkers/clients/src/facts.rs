@@ -1,13 +1,12 @@
 //! Parses the entries that all pipeline workloads record.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted};
 use plimsoll_checkers_core::guarantees::{Guarantees, Scope};
 use plimsoll_checkers_core::history::events::topic_of;
 use plimsoll_checkers_core::history::pipeline::{
-    CommittedOffsets, Consuming, ControlRuns, Drain, EndOffsets, FEEDER, FINAL_READER, GroupState,
+    CommittedOffsets, Consuming, ControlRuns, Drain, EndOffsets, FEEDER, FINAL_READER,
     InputDescription, Join, OutputKeys, PartitionRead, PipelineInfo, Resent,
 };
 use plimsoll_checkers_core::history::request_log::Request;
@@ -53,8 +52,6 @@ pub(crate) struct Facts<'h> {
     pub commits: Vec<Observed<'h, CommittedOffsets>>,
     /// The observed end offsets, in order of time.
     pub end_offsets: Vec<Observed<'h, EndOffsets>>,
-    /// The observed members and assignments, in order of time.
-    pub group_states: Vec<Observed<'h, GroupState>>,
     /// The first input that was sent after the subject started to consume.
     pub first_id: Option<i64>,
     /// The end of the wait for the subject, if the run got that far.
@@ -62,7 +59,7 @@ pub(crate) struct Facts<'h> {
     /// Whether the subject finished its input.
     pub drained: bool,
 
-    pub(super) timeline: Cow<'h, Timeline>,
+    pub(super) timeline: &'h Timeline,
     pub(super) expected: Expected,
     /// Whether the brokers were permitted to lose committed records, if they may have lost some.
     pub broker_loss: Option<Decision>,
@@ -117,22 +114,14 @@ impl<'h> Facts<'h> {
     ///
     /// # Errors
     /// Returns an error if another workload recorded it, or if an observation is malformed.
-    pub fn new(history: &'h History) -> Result<Self, HistoryError> {
-        Self::with_timeline(history, Cow::Owned(Timeline::new(history)))
-    }
-
-    /// Like [`Self::new`], for a history that is already indexed.
-    pub(crate) fn with_timeline(
-        history: &'h History,
-        timeline: Cow<'h, Timeline>,
-    ) -> Result<Self, HistoryError> {
+    pub fn new(history: &'h History, timeline: &'h Timeline) -> Result<Self, HistoryError> {
         Self::with_output(history, timeline, None)
     }
 
-    /// Like [`Self::with_timeline`], but an `other` topic of an application takes the place of its output.
+    /// Like [`Self::new`], but an `other` topic of an application takes the place of its output.
     pub(crate) fn with_output(
         history: &'h History,
-        timeline: Cow<'h, Timeline>,
+        timeline: &'h Timeline,
         other: Option<&str>,
     ) -> Result<Self, HistoryError> {
         let missing = || HistoryError::new(1, "the header has no valid `pipeline` field");
@@ -165,7 +154,6 @@ impl<'h> Facts<'h> {
             output_keys: Observed::all(history)?,
             commits: Observed::all(history)?,
             end_offsets: Observed::all(history)?,
-            group_states: Observed::all(history)?,
             first_id: consuming.first().map(|start| start.first_id),
             drained: drain.as_ref().is_some_and(|drain| drain.drained),
             drain,
@@ -250,7 +238,7 @@ impl<'h> Facts<'h> {
     }
 
     /// Returns the verified faults, in order of their start.
-    pub fn faults(&self) -> std::slice::Iter<'_, FaultWindow> {
+    pub fn faults(&self) -> std::slice::Iter<'h, FaultWindow> {
         self.timeline.faults.iter()
     }
 
@@ -267,20 +255,6 @@ impl<'h> Facts<'h> {
     /// Returns whether retention or compaction may have removed records before `read`.
     pub fn may_have_removed_records(&self, read: &PartitionRead) -> bool {
         read.log_start > 0 || self.is_compacted(&read.key)
-    }
-
-    /// Returns the coordinator's last description of the group before the event `op`.
-    pub fn group_state_before(&self, op: &Op) -> Option<&Observed<'h, GroupState>> {
-        self.group_states
-            .iter()
-            .rfind(|state| state.op.index < op.index)
-    }
-
-    /// Returns whether the coordinator ever reported a member of the group.
-    pub fn has_members(&self) -> bool {
-        self.group_states
-            .iter()
-            .any(|state| !state.members.is_empty())
     }
 
     /// Returns the event that ended the wait for the subject.

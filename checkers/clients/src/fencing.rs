@@ -5,7 +5,7 @@
 
 use plimsoll_checkers_core::finding::{Decision, Finding, Permitted};
 use plimsoll_checkers_core::history::events::{
-    NodeStart, Rejection, RejectionError, ScenarioIncomplete, Stall,
+    Rejection, RejectionError, ScenarioIncomplete, Stall,
 };
 
 use super::facts::Facts;
@@ -16,11 +16,7 @@ pub(crate) const FENCED_COUNT: &str = "fenced_count";
 /// Leaves a finding about a `stall` undecided if its member may have been waiting for an epoch. The first
 /// event of the finding must be one of that member.
 pub(super) fn leave_undecided_if_fenced(facts: &Facts<'_>, stall: Finding) -> Finding {
-    let first = facts
-        .history
-        .ops()
-        .iter()
-        .find(|op| stall.ops.first() == Some(&op.index));
+    let first = stall.events(facts.history).next();
     let member = first.and_then(|op| op.client.as_deref());
     let is_waiting = |partition: &&str| is_fenced(facts, member, partition, stall.time_ns);
     let fenced = match stall.affected_key() {
@@ -81,8 +77,8 @@ fn fences(rejection: &Rejection, member: Option<&str>, partition: &str) -> bool 
 fn has_new_epoch(facts: &Facts<'_>, partition: &str, since_ns: u64, now_ns: u64) -> bool {
     let epoch_at = |time_ns| Some(facts.timeline.leaders.of(partition)?.at(time_ns)?.epoch);
     let has_restarted = |node: &String| {
-        let mut starts = facts.history.observations::<NodeStart>();
-        starts.any(|(op, start)| start.node == *node && (since_ns..=now_ns).contains(&op.time))
+        let mut starts = facts.timeline.nodes.starts(node);
+        starts.any(|start| (since_ns..=now_ns).contains(&start.time_ns))
     };
     let nodes = &facts.header.nodes;
     match epoch_at(since_ns) {

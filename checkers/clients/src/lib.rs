@@ -17,13 +17,13 @@ mod fencing;
 pub mod giving_up;
 mod group;
 mod input;
+mod input_requests;
 mod lag;
 mod leaderless;
 pub mod library_causes;
 mod observed;
 mod probes;
 mod recommendation;
-mod requests;
 mod retention;
 mod stability;
 #[cfg(test)]
@@ -46,8 +46,6 @@ pub(crate) use observed::Observed;
 pub use probes::Probes;
 pub(crate) use verdict::PipelineVerdict;
 
-use std::borrow::Cow;
-
 use plimsoll_checkers_core::coverage::missing_features;
 use plimsoll_checkers_core::history::{History, HistoryError};
 use plimsoll_checkers_core::measures::{Outages, PartitionOutages};
@@ -61,7 +59,7 @@ use plimsoll_checkers_core::verdict::{ModelVerdict, Unit};
 /// # Errors
 /// Returns an error if another workload recorded the history, or if an observation is malformed.
 pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, HistoryError> {
-    let facts = Facts::with_timeline(history, Cow::Borrowed(timeline))?;
+    let facts = Facts::new(history, timeline)?;
     let mut verdict = PipelineVerdict::new(&facts.info.workload);
     if let Some(reason) = missing_features(history) {
         // A subject that did not get what it asked for may misbehave for that reason alone.

@@ -7,21 +7,16 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::calls::{ConsumerCall, TopicResize};
-use plimsoll_checkers_core::history::events::{InstanceExit, InstanceStart};
-use plimsoll_checkers_core::history::member::{
-    ASSIGNED, AssignmentChange, CLOSE, CONNECT, DISCONNECT, LOST, REVOKED,
-};
-use plimsoll_checkers_core::history::pipeline::{
-    CommittedOffsets, Coordinator, FEEDER, GroupMember,
-};
+use plimsoll_checkers_core::history::calls::TopicResize;
+use plimsoll_checkers_core::history::member::{CONNECT, DISCONNECT, REVOKED};
+use plimsoll_checkers_core::history::pipeline::{CommittedOffsets, FEEDER, GroupMember};
 use plimsoll_checkers_core::history::txn::{EMPTY_TXN, TXN};
-use plimsoll_checkers_core::history::{Observation, Op, OpType};
+use plimsoll_checkers_core::history::{Moment, Observation, Op, OpType};
+use plimsoll_checkers_core::timeline::{Departure, Timeline};
 
 use super::{Facts, PipelineVerdict, leaderless};
 use crate::disturbance::{Disturbance, RECOVERY_NS};
-use crate::events::{POLL, at, member, parse_value, patience_ns};
-use crate::pairs;
+use crate::events::{POLL, at, member};
 use crate::time::{Period, SECOND_NS};
 
 const EVIDENCE: &str = "No fault affected the group, the members and the coordinator kept responding, and no member or topic had changed.";
@@ -34,6 +29,9 @@ const STORM_REBALANCES: usize = 6;
 /// Some libraries report each partition of a rebalance separately.
 const SAME_REBALANCE_NS: u64 = SECOND_NS / 2;
 
+/// Limits a disturbance to no instance at all, so that it can explain a rebalance but not an eviction.
+const NO_INSTANCE: &str = "";
+
 /// The periods that explain rebalances, and the evictions of the members that they affect.
 struct Disturbances {
     all: Vec<Disturbance>,
@@ -44,7 +42,7 @@ struct Disturbances {
 }
 
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
-    let Some(patience_ns) = patience_ns(facts.history) else {
+    let Some(patience_ns) = facts.timeline.members.patience_ns() else {
         return;
     };
     // These findings have no fault near them, so a loss by the brokers cannot explain them.
@@ -58,11 +56,14 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
         "the group kept rebalancing without a cause",
     );
     let disturbances = Disturbances::new(facts, patience_ns);
-    let mut findings = evictions(facts, &disturbances);
+    let mut findings = evictions(facts.timeline, &disturbances);
     if findings.is_empty() {
-        findings.extend(reported_eviction(facts, &disturbances));
+        findings.extend(reported_eviction(facts.timeline, &disturbances));
     }
-    for finding in findings.into_iter().chain(storm(facts, &disturbances)) {
+    for finding in findings
+        .into_iter()
+        .chain(storm(facts.timeline, &disturbances))
+    {
         verdict.add(finding.caused_by(Component::Unknown, EVIDENCE));
     }
 }
@@ -85,13 +86,10 @@ impl Disturbances {
             let to_ns = fault.end_ns().saturating_add(disturbances.recovery_ns);
             disturbances.add(fault.from_ns, to_ns, None);
         }
-        for op in ops {
-            if Coordinator::is(op) || TopicResize::is(op) {
-                disturbances.add(op.time, op.time, None);
-            } else if changes_membership(op) {
-                disturbances.add(op.time, op.time, Some(member(op)));
-            }
+        for (op, _) in facts.history.observations::<TopicResize>() {
+            disturbances.add(op.time, op.time, None);
         }
+        disturbances.add_group_changes(facts.timeline);
         disturbances.add_rewinds(ops);
         disturbances.add_silences(facts, patience_ns);
         disturbances.add_slow_sends(facts);
@@ -105,6 +103,21 @@ impl Disturbances {
             Some(instance) => disturbance.only_of([instance]),
             None => disturbance,
         });
+    }
+
+    /// Adds the moments at which the coordinator moved, or a member or its process came or went.
+    fn add_group_changes(&mut self, timeline: &Timeline) {
+        for coordinator in timeline.group.coordinators() {
+            self.add(coordinator.at.time_ns, coordinator.at.time_ns, None);
+        }
+        for call in timeline.members.calls() {
+            self.add(call.at.time_ns, call.at.time_ns, Some(&call.instance));
+        }
+        let starts = timeline.instances.processes().map(|process| process.start);
+        let exits = timeline.instances.exits().map(|exit| exit.at);
+        for Moment { time_ns, .. } in starts.chain(exits) {
+            self.add(time_ns, time_ns, Some(NO_INSTANCE));
+        }
     }
 
     /// Adds the periods from an abort until its member gave up partitions, unless it committed in between.
@@ -192,116 +205,94 @@ impl Disturbances {
     }
 }
 
-fn changes_membership(op: &Op) -> bool {
-    let f = op.f.as_str();
-    [CONNECT, CLOSE, DISCONNECT].contains(&f)
-        || ConsumerCall::MEMBERSHIP.contains(&f)
-        || InstanceStart::is(op)
-        || InstanceExit::is(op)
-}
-
 /// Finds the members that the coordinator dropped while they were their instance's only one.
-fn evictions(facts: &Facts<'_>, disturbances: &Disturbances) -> Vec<Finding> {
+fn evictions(timeline: &Timeline, disturbances: &Disturbances) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for (before, after) in pairs(&facts.group_states) {
-        let is_gone = |old: &&GroupMember| after.members.iter().all(|new| new.id != old.id);
-        for dropped in before.members.iter().filter(is_gone) {
-            let Some(instance) = dropped.instance.as_deref() else {
-                continue;
-            };
-            let is_of_instance = |other: &&GroupMember| other.instance == dropped.instance;
-            if before.members.iter().filter(is_of_instance).count() > 1
-                || disturbances.explain_eviction(instance, after.op.time)
-                || !is_connected(facts, instance, after.op)
-            {
-                continue;
-            }
-            let message = format!(
-                "{instance} (member {}) was out of the group at {}, although it kept polling.",
-                dropped.id,
-                at(after.op)
-            );
-            findings.push(eviction(facts, instance, message, before.op, after.op));
+    for Departure {
+        member,
+        before,
+        at: gone,
+    } in timeline.group.departures()
+    {
+        let Some(instance) = member.instance.as_deref() else {
+            continue;
+        };
+        let is_of_instance = |other: &&GroupMember| other.instance == member.instance;
+        if before.members.iter().filter(is_of_instance).count() > 1
+            || disturbances.explain_eviction(instance, gone.time_ns)
+            || !timeline.members.is_subscribed(instance, gone)
+        {
+            continue;
         }
+        let message = format!(
+            "{instance} (member {}) was out of the group at {}, although it kept polling.",
+            member.id,
+            at(gone)
+        );
+        findings.push(eviction(timeline, instance, message, before.at, gone));
     }
     findings
 }
 
 /// Finds the first member whose library said that it had lost its partitions. With KIP-848 a member
 /// rejoins under the same id, so the descriptions need not show that.
-fn reported_eviction(facts: &Facts<'_>, disturbances: &Disturbances) -> Option<Finding> {
-    let has_partitions = |op: &&Op| {
-        parse_value::<AssignmentChange>(op).is_ok_and(|change| !change.partitions.is_empty())
-    };
-    let events = facts.history.ok_operations(LOST);
+fn reported_eviction(timeline: &Timeline, disturbances: &Disturbances) -> Option<Finding> {
     // Some libraries also say so if a rebalance overtakes a commit, so any member's change explains it.
-    let lost = events
-        .filter_map(|event| event.completion)
-        .filter(has_partitions)
-        .find(|op| {
-            !disturbances.explain_rebalance(&(op.time..=op.time))
-                && is_connected(facts, member(op), op)
-        })?;
-    let before = facts.group_state_before(lost)?;
+    let lost = timeline.members.losses().find(|lost| {
+        !lost.value.partitions.is_empty()
+            && !disturbances.explain_rebalance(&(lost.at.time_ns..=lost.at.time_ns))
+            && timeline.members.is_subscribed(&lost.instance, lost.at)
+    })?;
+    let before = timeline.group.state_before(lost.at)?;
     let message = format!(
         "{} lost its partitions at {}, although it kept polling.",
-        member(lost),
-        at(lost)
+        lost.instance,
+        at(lost.at)
     );
-    Some(eviction(facts, member(lost), message, before.op, lost))
+    Some(eviction(
+        timeline,
+        &lost.instance,
+        message,
+        before.at,
+        lost.at,
+    ))
 }
 
 /// Cites the description `before` an eviction, the instance's `connect` and the `proof`.
 fn eviction(
-    facts: &Facts<'_>,
+    timeline: &Timeline,
     instance: &str,
     message: String,
-    before: &Op,
-    proof: &Op,
+    before: Moment,
+    proof: Moment,
 ) -> Finding {
-    let connects = facts.history.ok_operations(CONNECT);
-    let connect = connects
-        .filter_map(|connect| connect.completion)
-        .filter(|op| member(op) == instance && op.index < proof.index)
-        .last();
+    let connect = timeline.members.connected_at(instance, proof);
     let events = [before].into_iter().chain(connect).chain([proof]);
     Finding::from_events(Anomaly::SpuriousEviction, message, events)
 }
 
-/// Returns whether `instance` was consuming as a member of the group at `now`.
-fn is_connected(facts: &Facts<'_>, instance: &str, now: &Op) -> bool {
-    let earlier = facts
-        .history
-        .ops()
-        .iter()
-        .take_while(|op| op.index < now.index);
-    let changes = earlier.filter(|op| member(op) == instance && changes_membership(op));
-    let last = changes.last().map(|op| op.f.as_str());
-    matches!(last, Some(CONNECT | "subscribe"))
-}
-
 /// Finds the first member that completed many rebalances in a period without a disturbance.
-fn storm(facts: &Facts<'_>, disturbances: &Disturbances) -> Option<Finding> {
-    let mut rebalances = BTreeMap::<&str, Vec<&Op>>::new();
-    let events = facts.history.ok_operations(ASSIGNED);
-    for op in events.filter_map(|event| event.completion) {
-        let own = rebalances.entry(member(op)).or_default();
+fn storm(timeline: &Timeline, disturbances: &Disturbances) -> Option<Finding> {
+    let mut rebalances = BTreeMap::<&str, Vec<Moment>>::new();
+    for assigned in timeline.members.assignments() {
+        let now = assigned.at;
+        let own = rebalances.entry(&assigned.instance).or_default();
         if own
             .last()
-            .is_some_and(|last| op.time - last.time < SAME_REBALANCE_NS)
+            .is_some_and(|last| now.time_ns - last.time_ns < SAME_REBALANCE_NS)
         {
             continue;
         }
-        own.push(op);
+        own.push(now);
         let recent = &own[own.len().saturating_sub(STORM_REBALANCES)..];
         if recent.len() == STORM_REBALANCES
-            && !disturbances.explain_rebalance(&(recent[0].time..=op.time))
+            && !disturbances.explain_rebalance(&(recent[0].time_ns..=now.time_ns))
         {
             let message = format!(
                 "{} went through {STORM_REBALANCES} rebalances between {} and {}.",
-                member(op),
+                assigned.instance,
                 at(recent[0]),
-                at(op)
+                at(now)
             );
             return Some(Finding::from_events(
                 Anomaly::RebalanceStorm,
@@ -316,6 +307,7 @@ fn storm(facts: &Facts<'_>, disturbances: &Disturbances) -> Option<Finding> {
 #[cfg(test)]
 mod tests {
     use plimsoll_checkers_core::history::Value;
+    use plimsoll_checkers_core::history::member::{ASSIGNED, CLOSE, LOST};
     use plimsoll_checkers_core::history::pipeline::GroupState;
     use serde_json::json;
 

@@ -18,9 +18,11 @@ use std::ops::RangeBounds;
 
 use plimsoll_checkers_core::coverage::NotTested;
 use plimsoll_checkers_core::history::events::topic_of;
-use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog};
+use plimsoll_checkers_core::history::request_log::{Api, Request};
 use plimsoll_checkers_core::history::{FaultEffect, History, Op, OpType};
-use plimsoll_checkers_core::timeline::{FaultWindow, Leaders, PartitionLeaders, Timeline};
+use plimsoll_checkers_core::timeline::{
+    FaultWindow, Leaders, PartitionLeaders, Requests, SentRequest, Timeline,
+};
 
 const RECOMMENDATION: &str = "Send records while the fault lasts. A client on an asyncio event loop cannot \
                       send during a blocking call, so await the methods of kafka.aio there";
@@ -78,14 +80,11 @@ pub struct FaultRequests {
 impl FaultRequests {
     /// Returns the faults of a history that a proxy recorded, ordered by start time.
     pub fn measure(history: &History, timeline: &Timeline) -> Vec<Self> {
-        let unrecorded = RequestLog {
-            requests: Vec::new(),
-            has_gaps: true,
-        };
-        let log = history.request_log().unwrap_or(&unrecorded);
+        let log = &timeline.requests;
         let written = written_topics(history, ..);
-        let new =
-            |window| Self::without_requests(history, timeline, window, &written, log.has_gaps);
+        let new = |window| {
+            Self::without_requests(history, timeline, window, &written, !log.is_complete())
+        };
         let mut faults = Vec::from_iter(timeline.faults.iter().map(new));
         for (time_ns, request) in produce_requests(history, log) {
             for fault in &mut faults {
@@ -334,18 +333,18 @@ impl FaultRequests {
 }
 
 /// Iterates over the requests of `log`, each with all of its parts.
-fn whole_requests(log: &RequestLog) -> impl Iterator<Item = &[Request]> {
-    log.requests.chunk_by(|a, b| a.id == b.id)
+fn whole_requests(log: &Requests) -> impl Iterator<Item = &[SentRequest]> {
+    log.chunk_by(|a, b| a.id == b.id)
 }
 
 /// Returns the Produce requests with their times.
 ///
 /// Without any, all records are from earlier runs and precede every fault. The first attempt of each
 /// then stands in for a request.
-fn produce_requests(history: &History, log: &RequestLog) -> Vec<(u64, ProduceSent)> {
+fn produce_requests(history: &History, log: &Requests) -> Vec<(u64, ProduceSent)> {
     let mut requests = Vec::new();
     for parts in whole_requests(log) {
-        let partitions = parts.iter().filter_map(Request::produced);
+        let partitions = parts.iter().filter_map(|part| part.produced());
         let topics = BTreeSet::from_iter(partitions.map(|key| topic_of(key).to_owned()));
         if !topics.is_empty() {
             let node = parts[0].node.clone();
@@ -420,6 +419,7 @@ fn written_topics(history: &History, period_ns: impl RangeBounds<u64>) -> BTreeS
 
 #[cfg(test)]
 mod tests {
+    use plimsoll_checkers_core::history::request_log::RequestLog;
     use plimsoll_checkers_core::history::{Observation, Process, SendMop, Value};
     use serde_json::json;
 

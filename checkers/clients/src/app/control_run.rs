@@ -1,26 +1,24 @@
 //! One run of an application without faults, and what it shows alone or next to the other one.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::cause::{CauseSummary, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::events::{InstanceStart, topic_of};
+use plimsoll_checkers_core::history::events::topic_of;
 use plimsoll_checkers_core::history::pipeline::{
     Consuming, Output, OutputsPerInput, RestingCommit,
 };
 use plimsoll_checkers_core::history::{History, HistoryError, Outcome};
-use plimsoll_checkers_core::timeline::Timeline;
+use plimsoll_checkers_core::timeline::{SentRequest, Timeline};
 
 use super::causes::add_causes;
 use super::contents::recorded_outputs;
-use super::crashes;
 use super::difference::is_total;
 use super::early_commits::{EarlyCommits, Matching};
 use super::log::Logs;
 use crate::affected::Affected;
 use crate::end_to_end::check_order;
-use crate::requests::{Request, Requests};
+use crate::input_requests::InputRequests;
 use crate::time::MILLISECOND_NS;
 use crate::{Facts, Observed, PipelineVerdict, pairs};
 
@@ -35,16 +33,20 @@ pub(super) type OutputCounts = BTreeMap<i64, u32>;
 /// One run without faults.
 pub(super) struct ControlRun<'h> {
     pub facts: Facts<'h>,
-    pub requests: Option<Requests>,
+    pub requests: Option<InputRequests<'h>>,
     pub outputs: Vec<Output>,
 }
 
 impl<'h> ControlRun<'h> {
     /// Reads the run with the output that the user named, or else with the `other` topic as its output.
-    pub fn new(history: &'h History, other: Option<&str>) -> Result<Self, HistoryError> {
-        let facts = Facts::with_output(history, Cow::Owned(Timeline::new(history)), other)?;
+    pub fn new(
+        history: &'h History,
+        timeline: &'h Timeline,
+        other: Option<&str>,
+    ) -> Result<Self, HistoryError> {
+        let facts = Facts::with_output(history, timeline, other)?;
         Ok(Self {
-            requests: Requests::read(&facts)?,
+            requests: InputRequests::read(&facts)?,
             outputs: recorded_outputs(&facts)?,
             facts,
         })
@@ -84,8 +86,8 @@ impl<'h> ControlRun<'h> {
         }
     }
 
-    fn requests(&self) -> &[Request] {
-        self.requests.as_ref().map_or(&[], |requests| &requests.all)
+    fn requests(&self) -> &[SentRequest] {
+        self.requests.as_ref().map_or(&[], |requests| requests.all)
     }
 
     /// Returns whether the proxy could name the instance that sent a request.
@@ -125,14 +127,13 @@ impl<'h> ControlRun<'h> {
 
     /// Returns how long the application took from its start until it consumed.
     pub fn start_ms(&self) -> Result<Option<u64>, HistoryError> {
-        let history = self.facts.history;
-        let start = history.observations::<InstanceStart>().next();
-        let consuming = Observed::<Consuming>::all(history)?.pop();
-        let (Some((start, _)), Some(consuming)) = (start, consuming) else {
+        let first = self.facts.timeline.instances.processes().next();
+        let consuming = Observed::<Consuming>::all(self.facts.history)?.pop();
+        let (Some(first), Some(consuming)) = (first, consuming) else {
             return Ok(None);
         };
         Ok(Some(
-            consuming.op.time.saturating_sub(start.time) / MILLISECOND_NS,
+            consuming.op.time.saturating_sub(first.start.time_ns) / MILLISECOND_NS,
         ))
     }
 
@@ -187,10 +188,8 @@ impl<'h> ControlRun<'h> {
             .inputs_after_startup()
             .next()
             .map_or(0, |input| input.sent_ns);
-        if crashes(facts)
-            .iter()
-            .any(|crash| crash.op.time >= started_ns)
-        {
+        let mut crashes = facts.timeline.instances.crashes();
+        if crashes.any(|crash| crash.at.time_ns >= started_ns) {
             return Some("the application crashed without a fault".to_owned());
         }
         None

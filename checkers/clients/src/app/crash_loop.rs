@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::{InstanceExit, Settled};
+use plimsoll_checkers_core::timeline::Recorded;
 
-use super::crashes;
 use super::log::Logs;
 use crate::affected::Affected;
-use crate::{Facts, Observed, PipelineVerdict};
+use crate::{Facts, PipelineVerdict};
 
 const CRASHES_MIN: usize = 3;
 
@@ -19,7 +19,7 @@ const CRASHES_MIN: usize = 3;
 pub(super) struct CrashLoop<'h> {
     /// Since when nothing explains an exit.
     calm_ns: u64,
-    pub last: Observed<'h, InstanceExit>,
+    pub last: &'h Recorded<InstanceExit>,
 }
 
 impl<'h> CrashLoop<'h> {
@@ -34,8 +34,8 @@ impl<'h> CrashLoop<'h> {
             }
             calm_ns = calm_ns.max(op.time);
         }
-        let mut crashes = crashes(facts);
-        crashes.retain(|crash| (calm_ns..drain.op.time).contains(&crash.op.time));
+        let mut crashes = Vec::from_iter(facts.timeline.instances.crashes());
+        crashes.retain(|crash| (calm_ns..drain.op.time).contains(&crash.at.time_ns));
         // Each instance may exit once, because it learns only now that a request has failed.
         let instances: BTreeSet<&String> = crashes.iter().map(|crash| &crash.instance).collect();
         if crashes.len() < CRASHES_MIN || crashes.len() == instances.len() {
@@ -88,7 +88,7 @@ pub(super) fn check_without_offset(
     );
     let message = crash_loop.describe("after the last fault had ended", logs);
     let evidence = "No fault was active, and the application did not finish its input.";
-    let finding = Finding::from_events(Anomaly::CrashLoop, message, [crash_loop.last.op]);
+    let finding = Finding::from_events(Anomaly::CrashLoop, message, [crash_loop.last.at]);
     verdict.add_with(
         affected,
         finding.caused_by(Component::Application, evidence),

@@ -8,6 +8,7 @@ use plimsoll_checkers_core::history::pipeline::{
 };
 use plimsoll_checkers_core::history::{History, HistoryError};
 use plimsoll_checkers_core::statistics::{and_list, seconds, with_separators};
+use plimsoll_checkers_core::timeline::Timeline;
 
 use super::contents::{NULL, last_by_key};
 use super::control_run::ControlRun;
@@ -28,8 +29,11 @@ pub fn learn_control_runs(
     first: &History,
     second: Option<&History>,
 ) -> Result<ControlRuns, HistoryError> {
-    let mut first = ControlRun::new(first, None)?;
-    let second = second.map(|history| ControlRun::new(history, None));
+    let first_timeline = Timeline::new(first);
+    let second_timeline = second.map(Timeline::new);
+    let mut first = ControlRun::new(first, &first_timeline, None)?;
+    let second = second.zip(second_timeline.as_ref());
+    let second = second.map(|(history, timeline)| ControlRun::new(history, timeline, None));
     let mut second = second.transpose()?;
     let mut learned = learn_output(&mut first, second.as_mut())?;
     learned.input_causes.extend(first.livelock()?);
@@ -110,8 +114,8 @@ fn learn_other_output(
     learned: &mut ControlRuns,
 ) -> Result<(), HistoryError> {
     let diverted = first.facts.expected.diverted.get(topic);
-    let mut first = ControlRun::new(first.facts.history, Some(topic))?;
-    let mut second = ControlRun::new(second.facts.history, Some(topic))?;
+    let mut first = ControlRun::new(first.facts.history, first.facts.timeline, Some(topic))?;
+    let mut second = ControlRun::new(second.facts.history, second.facts.timeline, Some(topic))?;
     let mut other = learn_output(&mut first, Some(&mut second))?;
     if !follows_from_inputs(&other, first.key_count()) {
         learned.untested_topics.insert(topic.to_owned());
@@ -167,7 +171,7 @@ fn learn_from_first(run: &ControlRun<'_>) -> Result<ControlRuns, HistoryError> {
         limits_batches: requests.is_some_and(|requests| speed::limits_batches(facts, requests)),
         practices: practices::observe(facts, requests),
         side_topics: facts.expected.side_topics.clone(),
-        has_members: facts.has_members(),
+        has_members: facts.timeline.group.has_had_members(),
         has_namespaces: run.has_namespaces(),
         writes_other_topics: !run.other_topics().is_empty(),
         ignores_responses: run.ignores_responses(),

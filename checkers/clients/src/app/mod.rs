@@ -32,7 +32,6 @@ use std::collections::BTreeSet;
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::coverage::NotTested;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::events::InstanceExit;
 use plimsoll_checkers_core::history::pipeline::{Eviction, FullBacklog, Invariant, Shape};
 use plimsoll_checkers_core::history::{History, HistoryError};
 use plimsoll_checkers_core::statistics::with_separators;
@@ -48,7 +47,7 @@ pub use self::not_tested::MISSED_COUNT;
 use self::other_outputs::OtherOutputs;
 pub use self::stall::Expiries;
 use crate::end_to_end::{self, Expectation};
-use crate::requests::Requests;
+use crate::input_requests::InputRequests;
 use crate::{Facts, Observed, PipelineVerdict};
 
 /// The count that a verdict has if unreadable inputs were sent.
@@ -66,7 +65,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
         subject: Component::Application,
     };
     let logs = Logs::read(facts.history)?;
-    let requests = Requests::read(facts)?;
+    let requests = InputRequests::read(facts)?;
     if let Some(backlog) = unawaited_backlog(facts.history) {
         check_progress(facts, requests.as_ref(), &logs, &backlog, verdict);
         return report_instances(facts, verdict);
@@ -99,7 +98,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
 /// Compares one output with the inputs, in the way that its shape allows.
 fn check_output(
     facts: &Facts<'_>,
-    requests: Option<&Requests>,
+    requests: Option<&InputRequests<'_>>,
     expectation: &Expectation,
     verdict: &mut PipelineVerdict,
 ) -> Result<(), HistoryError> {
@@ -134,7 +133,7 @@ pub(super) fn unawaited_backlog(history: &History) -> Option<FullBacklog> {
 /// and the control runs may not show what they should be.
 fn check_progress(
     facts: &Facts<'_>,
-    requests: Option<&Requests>,
+    requests: Option<&InputRequests<'_>>,
     logs: &Logs<'_>,
     backlog: &FullBacklog,
     verdict: &mut PipelineVerdict,
@@ -204,18 +203,9 @@ fn check_invariant(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(
     Ok(())
 }
 
-/// Returns the exits that no fault caused.
-fn crashes<'h>(facts: &Facts<'h>) -> Vec<Observed<'h, InstanceExit>> {
-    let exits = facts.history.observations::<InstanceExit>();
-    exits
-        .filter(|(_, exit)| !exit.expected)
-        .map(|(op, value)| Observed { op, value })
-        .collect()
-}
-
 /// Instances are restarted, so an application that crashes can still deliver everything.
 fn report_instances(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(), HistoryError> {
-    let count = crashes(facts).len() as u64;
+    let count = facts.timeline.instances.crashes().count() as u64;
     if count > 0 {
         verdict.counts.insert(EXIT_COUNT, count);
         verdict.metric("unexpected exits", Some(count), Unit::Count);

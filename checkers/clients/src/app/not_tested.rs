@@ -6,9 +6,11 @@ use plimsoll_checkers_core::guarantees::Delivery;
 use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::pipeline::{FullBacklog, Shape};
 use plimsoll_checkers_core::history::request_log::Api;
-use plimsoll_checkers_core::timeline::{FAULT_MARGIN_NS, FaultWindow};
+use plimsoll_checkers_core::timeline::{
+    FAULT_MARGIN_NS, FaultWindow, InstanceProcessId, SentRequest,
+};
 
-use crate::requests::{Request, Requests, fetched_ids};
+use crate::input_requests::{InputRequests, fetched_ids};
 use crate::time::Period;
 use crate::{Facts, Input, PipelineVerdict};
 
@@ -22,7 +24,7 @@ const LATE_PAUSE: &str = "the instance was paused only after it had sent its off
 
 pub(super) fn report(
     facts: &Facts<'_>,
-    requests: Option<&Requests>,
+    requests: Option<&InputRequests<'_>>,
     delivery: Delivery,
     verdict: &mut PipelineVerdict,
 ) {
@@ -39,7 +41,11 @@ pub(super) fn report(
 }
 
 /// Notes if instances were interrupted, but only ever while they had nothing to lose.
-fn report_missed_work(facts: &Facts<'_>, requests: &Requests, verdict: &mut PipelineVerdict) {
+fn report_missed_work(
+    facts: &Facts<'_>,
+    requests: &InputRequests<'_>,
+    verdict: &mut PipelineVerdict,
+) {
     // A fault on a dependency is recorded only if it hit a request, which is work in flight.
     if !facts.is_consumed() || facts.faults().any(|fault| facts.hits_dependency(fault)) {
         return;
@@ -63,7 +69,11 @@ fn report_missed_work(facts: &Facts<'_>, requests: &Requests, verdict: &mut Pipe
 
 /// Where only the last output of a key counts, a later input hides the loss of an update. An update may have
 /// been lost if it was committed before any output of it, or of a later input, had reached the topic.
-fn report_hidden_losses(facts: &Facts<'_>, requests: &Requests, verdict: &mut PipelineVerdict) {
+fn report_hidden_losses(
+    facts: &Facts<'_>,
+    requests: &InputRequests<'_>,
+    verdict: &mut PipelineVerdict,
+) {
     // An application with a changelog or several stages may hold the update there.
     let control_runs = facts.control_runs();
     let is_plain = control_runs
@@ -95,7 +105,7 @@ fn report_hidden_losses(facts: &Facts<'_>, requests: &Requests, verdict: &mut Pi
 }
 
 /// Returns whether a process committed `input` although the output of `next` did not include it.
-fn is_given_up(requests: &Requests, input: &Input<'_>, next: i64) -> bool {
+fn is_given_up(requests: &InputRequests<'_>, input: &Input<'_>, next: i64) -> bool {
     let sends = requests.sends(next);
     let fetches = requests.fetches(input.id);
     let (Some(commit), Some(first)) = (requests.commit_past(input), sends.first()) else {
@@ -122,7 +132,7 @@ enum Timing {
 /// The inputs that the application had fetched and not yet finished, over time.
 struct Work<'f> {
     facts: &'f Facts<'f>,
-    requests: &'f Requests,
+    requests: &'f InputRequests<'f>,
 }
 
 impl Work<'_> {
@@ -141,11 +151,12 @@ impl Work<'_> {
         }
     }
 
-    /// Returns the index of the process that `fault` hit.
-    fn target(&self, fault: &FaultWindow) -> Option<usize> {
-        self.requests.processes.iter().rposition(|process| {
-            fault.has_target(&process.instance) && process.start_ns <= fault.from_ns
-        })
+    /// Returns the process that `fault` hit.
+    fn target(&self, fault: &FaultWindow) -> Option<InstanceProcessId> {
+        let targets = fault.targets.iter();
+        let processes =
+            targets.filter_map(|name| self.requests.instances.latest(name, fault.from_ns));
+        processes.map(|process| process.id).max()
     }
 
     /// Returns whether `fault` interrupted unfinished work, or `None` if it interrupts no instance.
@@ -164,7 +175,7 @@ impl Work<'_> {
                 .filter_map(|input| self.requests.commit_past(input));
             Some(commits.any(|commit| commit.id == withheld.id))
         } else {
-            let exit_ns = self.requests.processes[target].end_ns();
+            let exit_ns = self.requests.instances.process(target).end_ns();
             Some(self.is_in_flight(Some(target), fault.from_ns.min(exit_ns)..=exit_ns))
         }
     }
@@ -174,8 +185,8 @@ impl Work<'_> {
     fn is_met_by_own_exit(&self) -> bool {
         let faults = self.facts.faults();
         let failures = Vec::from_iter(faults.filter(|fault| self.is_met_by(fault).is_none()));
-        let mut processes = self.requests.processes.iter().enumerate();
-        processes.any(|(index, process)| {
+        let mut processes = self.requests.instances.processes();
+        processes.any(|process| {
             let Some(exit_ns) = process.crash_ns() else {
                 return false;
             };
@@ -183,43 +194,39 @@ impl Work<'_> {
             let is_in_fault = failures.iter().any(|fault| {
                 (fault.from_ns.saturating_sub(FAULT_MARGIN_NS)..=fault.end_ns()).contains(&exit_ns)
             });
-            is_in_fault && self.is_in_flight(Some(index), exit_ns..=exit_ns)
+            is_in_fault && self.is_in_flight(Some(process.id), exit_ns..=exit_ns)
         })
     }
 
     /// Returns whether `process` had sent offsets without a generation by `time_ns`, in a transaction that it
     /// committed later. A new owner waits for pending offsets (KIP-447), so it cannot repeat that work, and a
     /// freeze at this time hides that nothing fences the old owner.
-    fn has_pending_unfenced_offsets(&self, process: usize, time_ns: u64) -> bool {
-        let (earlier, _) = self.requests.split_at(time_ns);
+    fn has_pending_unfenced_offsets(&self, process: InstanceProcessId, time_ns: u64) -> bool {
+        let earlier = self.requests.all.sent_before(time_ns);
         let last_offsets = earlier
             .iter()
             .rfind(|request| request.process == process && request.api == Api::TxnOffsetCommit);
         last_offsets
             .filter(|offsets| offsets.outcome() != Outcome::Fail)
             .filter(|offsets| offsets.sent_generation().is_none())
-            .and_then(|offsets| self.requests.transaction_end(offsets))
+            .and_then(|offsets| self.requests.all.transaction_end(offsets))
             .is_some_and(|end| end.sent_ns > time_ns && !end.is_abort())
     }
 
     /// Returns the time from the start of `fault` until the group had taken in the new instance.
     fn rebalance(&self, fault: &FaultWindow) -> Period {
-        let states = self.facts.group_states.iter();
-        let mut changes = states.skip_while(|state| state.op.time < fault.from_ns);
+        let states = self.facts.timeline.group.states();
+        let mut changes = states.skip_while(|state| state.at.time_ns < fault.from_ns);
         let from_ns = changes
             .next()
-            .map_or(fault.from_ns, |change| change.op.time);
+            .map_or(fault.from_ns, |change| change.at.time_ns);
         let stable = changes.find(|change| change.state == "Stable");
-        from_ns..=stable.map_or(fault.end_ns(), |state| state.op.time)
+        from_ns..=stable.map_or(fault.end_ns(), |state| state.at.time_ns)
     }
 
     /// Returns the commit that a crash was aimed at. Only the inputs in it were at stake.
-    fn withheld_commit(&self, process: usize) -> Option<&Request> {
-        let mut own = self
-            .requests
-            .all
-            .iter()
-            .filter(|request| request.process == process);
+    fn withheld_commit(&self, process: InstanceProcessId) -> Option<&SentRequest> {
+        let mut own = self.requests.all.of_process(process);
         own.rfind(|request| request.api == Api::OffsetCommit)
             .filter(|commit| commit.outcome() == Outcome::Ok && commit.received.is_none())
     }
@@ -231,7 +238,7 @@ impl Work<'_> {
     }
 
     /// Returns whether `process`, or else any, held an unfinished input at some time in `period`.
-    fn is_in_flight(&self, process: Option<usize>, period: Period) -> bool {
+    fn is_in_flight(&self, process: Option<InstanceProcessId>, period: Period) -> bool {
         let fetches = self.requests.all.iter().rev().filter(|request| {
             process.is_none_or(|process| request.process == process)
                 && request.ended_ns <= *period.end()
@@ -246,7 +253,7 @@ impl Work<'_> {
     /// Returns whether `input` was committed, and its output acknowledged, before `time_ns`. Without commits,
     /// the application's own record of its progress is invisible.
     fn is_done(&self, input: &Input<'_>, time_ns: u64) -> bool {
-        let is_before = |request: &Request| request.acknowledged_ns.is_some_and(|ns| ns < time_ns);
+        let is_before = |request: &SentRequest| request.confirmed_ns.is_some_and(|ns| ns < time_ns);
         let is_committed = self.requests.commit_past(input).is_some_and(is_before);
         let has_visible_output =
             self.facts.info.output.is_some() && self.facts.expected.may_have_ids();
@@ -257,8 +264,7 @@ impl Work<'_> {
 
 /// Notes weak `acks`. Even an incomplete request log shows them.
 pub(super) fn report_acks(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
-    let log = facts.history.request_log();
-    let requests = log.into_iter().flat_map(|log| &log.requests);
+    let requests = facts.timeline.requests.iter();
     let all_acks = requests.filter_map(|request| facts.output_acks(request));
     if let Some(acks) = all_acks.filter_map(|acks| u16::try_from(acks).ok()).min() {
         verdict.output_acks = Some(acks);

@@ -3,7 +3,6 @@
 //! Each of them gets the same checks, on facts in which it is the output. The verdicts are then merged,
 //! and every finding names its topic.
 
-use std::borrow::Cow;
 use std::cmp::Reverse;
 
 use plimsoll_checkers_core::cause::CauseSummary;
@@ -16,7 +15,7 @@ use super::early_commits::EarlyCommits;
 use super::log::Logs;
 use super::{causes, check_output, not_tested};
 use crate::end_to_end::Expectation;
-use crate::requests::Requests;
+use crate::input_requests::InputRequests;
 use crate::{Facts, PipelineVerdict};
 
 /// The verdicts on the other outputs of a run.
@@ -122,8 +121,7 @@ fn check_topic(
     expectation: &Expectation,
     early_commits: &mut EarlyCommits,
 ) -> Result<Option<ModelVerdict>, HistoryError> {
-    let timeline = Cow::Borrowed(&*main.timeline);
-    let facts = Facts::with_output(main.history, timeline, Some(topic))?;
+    let facts = Facts::with_output(main.history, main.timeline, Some(topic))?;
     let needs_output = facts
         .inputs_after_startup()
         .any(|input| facts.expected.count(input.id) > 0);
@@ -135,7 +133,7 @@ fn check_topic(
         ordered: false,
         ..*expectation
     };
-    let requests = Requests::read(&facts)?;
+    let requests = InputRequests::read(&facts)?;
     let own_early_commits = EarlyCommits::find(&facts, requests.as_ref());
     early_commits.merge(&own_early_commits);
     let mut verdict = PipelineVerdict::new(&facts.info.workload);

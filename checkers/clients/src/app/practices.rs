@@ -3,24 +3,25 @@
 use plimsoll_checkers_core::cause::{Practice, Practices};
 use plimsoll_checkers_core::history::pipeline::SideRole;
 use plimsoll_checkers_core::history::request_log::Api;
+use plimsoll_checkers_core::timeline::SentRequest;
 use strum::VariantArray;
 
 use crate::Facts;
-use crate::requests::{Request, Requests};
+use crate::input_requests::InputRequests;
 
 /// The timestamp with which ListOffsets asks for the start of the log.
 const EARLIEST: i64 = -2;
 
 /// Returns the practices that the run shows. Most need the request log.
-pub(super) fn observe(facts: &Facts<'_>, requests: Option<&Requests>) -> Practices {
-    let all: &[Request] = requests.map_or(&[], |requests| &requests.all);
+pub(super) fn observe(facts: &Facts<'_>, requests: Option<&InputRequests<'_>>) -> Practices {
+    let all: &[SentRequest] = requests.map_or(&[], |requests| requests.all);
     let practices = Practice::VARIANTS.iter().copied();
     practices
         .filter(|practice| is_followed(*practice, facts, all))
         .collect()
 }
 
-fn is_followed(practice: Practice, facts: &Facts<'_>, all: &[Request]) -> bool {
+fn is_followed(practice: Practice, facts: &Facts<'_>, all: &[SentRequest]) -> bool {
     let of = |api: Api| all.iter().filter(move |request| request.api == api);
     let sends = |api: Api| of(api).next().is_some();
     match practice {
@@ -54,8 +55,8 @@ fn is_followed(practice: Practice, facts: &Facts<'_>, all: &[Request]) -> bool {
 
 /// Returns whether there are `requests`, and `holds` is true of each.
 fn is_always<'r>(
-    requests: impl Iterator<Item = &'r Request>,
-    holds: impl Fn(&Request) -> bool,
+    requests: impl Iterator<Item = &'r SentRequest>,
+    holds: impl Fn(&SentRequest) -> bool,
 ) -> bool {
     let mut requests = requests.peekable();
     requests.peek().is_some() && requests.all(holds)

@@ -8,21 +8,26 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::request_log::Reply;
+use plimsoll_checkers_core::timeline::SentRequest;
 
 use super::not_tested::MISSED_COUNT;
-use crate::requests::{Request, Requests};
+use crate::input_requests::InputRequests;
 use crate::{Facts, InputKey, PipelineVerdict};
 
 /// Marks the run as missed if no rejected write could have been overtaken, and also as inconclusive if the
 /// order was kept only by chance.
-pub(super) fn report(facts: &Facts<'_>, requests: &Requests, verdict: &mut PipelineVerdict) {
+pub(super) fn report(
+    facts: &Facts<'_>,
+    requests: &InputRequests<'_>,
+    verdict: &mut PipelineVerdict,
+) {
     let is_reordered = verdict
         .anomaly_counts
         .contains_key(&Anomaly::ReorderedOutput);
     if is_reordered || !requests.all.iter().any(is_rejected) {
         return;
     }
-    let mut sends = Vec::from_iter(&requests.all);
+    let mut sends = Vec::from_iter(requests.all.iter());
     sends.retain(|request| facts.output_acks(request).is_some());
     if has_unprotected_order(facts, &sends) {
         verdict.counts.insert(MISSED_COUNT, 1);
@@ -37,7 +42,7 @@ pub(super) fn report(facts: &Facts<'_>, requests: &Requests, verdict: &mut Pipel
 }
 
 /// Returns whether a fault kept this write from the broker, and told the client to try again.
-fn is_rejected(request: &Request) -> bool {
+fn is_rejected(request: &SentRequest) -> bool {
     let is_retriable = match request.reply() {
         Reply::Error { is_retriable, .. } => is_retriable,
         Reply::Ok | Reply::Missing => false,
@@ -47,7 +52,7 @@ fn is_rejected(request: &Request) -> bool {
 
 /// Returns whether one of `sends` could have overtaken an earlier one that was still in flight. A broker
 /// refuses that only if they have sequence numbers.
-fn has_unprotected_order(facts: &Facts<'_>, sends: &[&Request]) -> bool {
+fn has_unprotected_order(facts: &Facts<'_>, sends: &[&SentRequest]) -> bool {
     sends.iter().enumerate().any(|(index, send)| {
         let later = sends[index + 1..].iter();
         let mut in_flight = later.take_while(|next| next.sent_ns < send.ended_ns);
@@ -56,7 +61,7 @@ fn has_unprotected_order(facts: &Facts<'_>, sends: &[&Request]) -> bool {
 }
 
 /// Returns whether `next` has further outputs of a key in `send`, and is not its retry.
-fn continues_key(facts: &Facts<'_>, send: &Request, next: &Request) -> bool {
+fn continues_key(facts: &Facts<'_>, send: &SentRequest, next: &SentRequest) -> bool {
     if next.process != send.process || next.partition != send.partition {
         return false;
     }
@@ -66,7 +71,7 @@ fn continues_key(facts: &Facts<'_>, send: &Request, next: &Request) -> bool {
 }
 
 /// Returns whether a later input of a key in `send` was waiting for an output when `send` ended.
-fn has_later_input(facts: &Facts<'_>, sends: &[&Request], send: &Request) -> bool {
+fn has_later_input(facts: &Facts<'_>, sends: &[&SentRequest], send: &SentRequest) -> bool {
     let mut newest_by_key = BTreeMap::new();
     for &id in &send.fields.values {
         if let Some(key) = facts.input_key(id) {
@@ -79,7 +84,7 @@ fn has_later_input(facts: &Facts<'_>, sends: &[&Request], send: &Request) -> boo
         newest.is_some_and(|newest| id > *newest)
     };
     // The retry of a replay cannot change the order of outputs that are already stored.
-    let stored = acknowledged_outputs(sends, send.sent_ns);
+    let stored = confirmed_outputs(sends, send.sent_ns);
     facts.inputs.iter().any(|input| {
         input.op.time < send.ended_ns
             && input.outcome != Outcome::Fail
@@ -88,11 +93,11 @@ fn has_later_input(facts: &Facts<'_>, sends: &[&Request], send: &Request) -> boo
     })
 }
 
-/// Returns how many outputs of each input had been acknowledged before `time_ns`.
-fn acknowledged_outputs(sends: &[&Request], time_ns: u64) -> BTreeMap<i64, u32> {
+/// Returns how many outputs of each input had been confirmed before `time_ns`.
+fn confirmed_outputs(sends: &[&SentRequest], time_ns: u64) -> BTreeMap<i64, u32> {
     let mut counts = BTreeMap::new();
     for send in sends {
-        if send.is_acknowledged() && send.ended_ns < time_ns {
+        if send.is_confirmed() && send.ended_ns < time_ns {
             for &id in &send.fields.values {
                 *counts.entry(id).or_default() += 1;
             }
@@ -101,7 +106,7 @@ fn acknowledged_outputs(sends: &[&Request], time_ns: u64) -> BTreeMap<i64, u32> 
     counts
 }
 
-fn keys<'h>(facts: &Facts<'h>, send: &Request) -> BTreeSet<InputKey<'h>> {
+fn keys<'h>(facts: &Facts<'h>, send: &SentRequest) -> BTreeSet<InputKey<'h>> {
     let ids = send.fields.values.iter();
     ids.filter_map(|id| facts.input_key(*id)).collect()
 }

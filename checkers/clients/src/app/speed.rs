@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::requests::{Request, Requests, fetched_ids};
+use plimsoll_checkers_core::timeline::SentRequest;
+
+use crate::input_requests::{InputRequests, fetched_ids};
 use crate::{Facts, Input};
 
 /// A poll that times out can also end a batch early, but only now and then. Services with a limit on their
@@ -15,18 +17,22 @@ const LIMITED_FETCHES_MIN: usize = 3;
 
 /// Returns whether the application commits what it fetches in several steps. A larger fetch then does not
 /// give it a larger batch.
-pub(super) fn limits_batches(facts: &Facts<'_>, requests: &Requests) -> bool {
-    let is_limited = |fetch: &&Request| exceeds_batch(facts, requests, fetch) == Some(true);
+pub(super) fn limits_batches(facts: &Facts<'_>, requests: &InputRequests<'_>) -> bool {
+    let is_limited = |fetch: &&SentRequest| exceeds_batch(facts, requests, fetch) == Some(true);
     requests.all.iter().filter(is_limited).count() >= LIMITED_FETCHES_MIN
 }
 
 /// Returns whether the next batch after `fetch` left out some of its inputs, if those were committed.
-fn exceeds_batch(facts: &Facts<'_>, requests: &Requests, fetch: &Request) -> Option<bool> {
+fn exceeds_batch(
+    facts: &Facts<'_>,
+    requests: &InputRequests<'_>,
+    fetch: &SentRequest,
+) -> Option<bool> {
     let partition = fetch.fetched()?;
     let ids = fetched_ids(facts, fetch);
     let first = requests.commit_past(facts.input(*ids.first()?)?)?;
     let last = requests.commit_past(facts.input(*ids.last()?)?)?;
-    let (_, later) = requests.split_at(fetch.ended_ns);
+    let later = requests.all.sent_since(fetch.ended_ns);
     let earlier_commits: BTreeSet<i64> = later
         .iter()
         .take_while(|request| request.sent_ns < last.sent_ns)
@@ -40,7 +46,7 @@ fn exceeds_batch(facts: &Facts<'_>, requests: &Requests, fetch: &Request) -> Opt
 ///
 /// The application was busy for as long as an input waited, so this takes the longest wait, and counts
 /// the inputs that it finished meanwhile.
-pub(super) fn input_us(facts: &Facts<'_>, requests: &Requests) -> Option<u64> {
+pub(super) fn input_us(facts: &Facts<'_>, requests: &InputRequests<'_>) -> Option<u64> {
     let wait_ns = |input: &Input<'_>| {
         let sends = requests.sends(input.id);
         let done = sends.first().copied().or(requests.commit_past(input))?;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers_core::history::Op;
 use plimsoll_checkers_core::history::events::InstanceExit;
-use plimsoll_checkers_core::history::{Observation, Op};
-use plimsoll_checkers_core::timeline::FaultWindow;
+use plimsoll_checkers_core::timeline::{FaultWindow, Recorded};
 
 use super::tally::InputRange;
 use crate::Facts;
@@ -55,8 +55,8 @@ impl<'f> CommitHistory<'f> {
         let faults = facts
             .faults()
             .map(|fault| Disruption::from_fault(facts, fault));
-        let ops = facts.history.ops().iter();
-        let exits = ops.filter_map(|op| Disruption::from_exit(facts, op));
+        let exits = facts.timeline.instances.exits();
+        let exits = exits.filter_map(|exit| Disruption::from_exit(facts, exit));
         Self {
             rollbacks: rollbacks(facts),
             commits: commits(facts),
@@ -122,15 +122,15 @@ impl<'f> Disruption<'f> {
         }
     }
 
-    /// Returns `None` unless `op` is the exit of an instance, and no fault describes it already.
-    fn from_exit(facts: &'f Facts<'_>, op: &Op) -> Option<Self> {
-        let exit = InstanceExit::from_op(op)?;
+    /// Returns `None` if a fault describes the exit already.
+    fn from_exit(facts: &'f Facts<'_>, exit: &Recorded<InstanceExit>) -> Option<Self> {
+        let exit_ns = exit.at.time_ns;
         let name = exit.instance.as_str();
-        let verified_by_ns = op.time.saturating_add(VERIFICATION_NS);
+        let verified_by_ns = exit_ns.saturating_add(VERIFICATION_NS);
         let describes_exit = |fault: &FaultWindow| {
-            let follows = exit.expected && (op.time..=verified_by_ns).contains(&fault.from_ns);
+            let follows = exit.expected && (exit_ns..=verified_by_ns).contains(&fault.from_ns);
             fault.description.stops_node()
-                && (follows || fault.contains(op.time))
+                && (follows || fault.contains(exit_ns))
                 && fault.has_target(name)
         };
         if facts.faults().any(describes_exit) {
@@ -143,20 +143,19 @@ impl<'f> Disruption<'f> {
         };
         Some(Self {
             text,
-            from_ns: op.time,
-            to_ns: op.time,
+            from_ns: exit_ns,
+            to_ns: exit_ns,
             is_instance: true,
             ends_instance: true,
-            unaffected: owned_by_others(facts, &[name.to_owned()], op.time),
+            unaffected: owned_by_others(facts, &[name.to_owned()], exit_ns),
         })
     }
 }
 
 /// Returns the partitions that instances other than `instances` owned at `time_ns`.
 fn owned_by_others<'f>(facts: &'f Facts<'_>, instances: &[String], time_ns: u64) -> Vec<&'f str> {
-    let states = &facts.group_states;
-    let earlier = &states[..states.partition_point(|state| state.op.time <= time_ns)];
-    let members = earlier.last().into_iter().flat_map(|state| &state.members);
+    let state = facts.timeline.group.state_at(time_ns);
+    let members = state.into_iter().flat_map(|state| &state.members);
     members
         .filter(|member| {
             member

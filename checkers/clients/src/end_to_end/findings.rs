@@ -8,7 +8,7 @@ use plimsoll_checkers_core::statistics::seconds;
 use super::Expectation;
 use super::commits::{Commit, CommitHistory, Disruption};
 use super::tally::{InputRange, Tally};
-use crate::requests::Requests;
+use crate::input_requests::InputRequests;
 use crate::time::SECOND_NS;
 use crate::{Facts, Input, input, offsets_were};
 
@@ -26,7 +26,7 @@ pub(super) struct FindingWriter<'f> {
     expectation: &'f Expectation,
     tally: &'f Tally<'f>,
     commits: CommitHistory<'f>,
-    requests: Option<&'f Requests>,
+    requests: Option<&'f InputRequests<'f>>,
     /// Whether the broker may have lost outputs and commits.
     is_broker_suspect: bool,
 }
@@ -36,7 +36,7 @@ impl<'f> FindingWriter<'f> {
         facts: &'f Facts<'f>,
         expectation: &'f Expectation,
         tally: &'f Tally<'f>,
-        requests: Option<&'f Requests>,
+        requests: Option<&'f InputRequests<'f>>,
     ) -> Self {
         let commits = CommitHistory::new(facts);
         let configured = facts.header.guarantees.without_strict();

@@ -25,9 +25,9 @@ pub use self::order::SPREAD_KEY_COUNT;
 pub(crate) use self::order::check as check_order;
 use self::tally::Tally;
 use super::affected::Affected;
-use super::requests::Requests;
 use super::{Facts, FinalRead, PipelineVerdict};
 use crate::StoredRecord;
+use crate::input_requests::InputRequests;
 
 /// The guarantees that the subject claims.
 #[derive(Debug, Clone, Copy)]
@@ -45,7 +45,7 @@ pub(super) struct Expectation {
 pub(super) fn check(
     facts: &Facts<'_>,
     output: &FinalRead<'_>,
-    requests: Option<&Requests>,
+    requests: Option<&InputRequests<'_>>,
     expectation: &Expectation,
     verdict: &mut PipelineVerdict,
 ) {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::pipeline::Offsets;
 
-use crate::requests::Requests;
+use crate::input_requests::InputRequests;
 use crate::{Facts, FinalRead, Input, Probes, input};
 
 /// Records of one input partition that have the same number of outputs.
@@ -92,7 +92,11 @@ pub(super) struct Tally<'f> {
 }
 
 impl<'f> Tally<'f> {
-    pub fn new(facts: &'f Facts<'_>, output: &FinalRead<'_>, requests: Option<&Requests>) -> Self {
+    pub fn new(
+        facts: &'f Facts<'_>,
+        output: &FinalRead<'_>,
+        requests: Option<&InputRequests<'_>>,
+    ) -> Self {
         let stored = facts.stored_copies();
         let outputs = facts.copies_in(output);
         let offsets = input_offsets(facts);

@@ -30,7 +30,7 @@ pub(super) fn check(
     let name = member(invocation);
     let lifetime = created_ns..=end.time;
     let (limits, requests) =
-        own_requests(facts.history, &facts.timeline, Some(name), lifetime).ok()?;
+        own_requests(facts.history, facts.timeline, Some(name), lifetime).ok()?;
     // A close may return the error of one of its own requests, however long it takes after that.
     let is_rejected = |request: &&Request| {
         request.sent_ns >= invocation.time && request.received_error().is_some()

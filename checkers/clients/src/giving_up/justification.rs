@@ -13,13 +13,13 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::ops::RangeInclusive;
+use std::ops::{Deref, RangeInclusive};
 
 use plimsoll_checkers_core::history::error_code::{
     self, CONCURRENT_TRANSACTIONS, MEMBER_ID_REQUIRED, OUT_OF_ORDER_SEQUENCE_NUMBER,
     REBALANCE_IN_PROGRESS, UNKNOWN_TOPIC_OR_PARTITION,
 };
-use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog};
+use plimsoll_checkers_core::history::request_log::{Api, Reply, Request};
 use plimsoll_checkers_core::history::{ClientLimits, History};
 use plimsoll_checkers_core::timeline::Timeline;
 
@@ -84,14 +84,15 @@ impl fmt::Display for Justification {
 
 /// Returns the proof that nothing justifies the end of `episode`, or else what may.
 pub(super) fn examine<'h>(
-    history: &'h History,
-    timeline: &Timeline,
+    history: &History,
+    timeline: &'h Timeline,
     episode: &Episode<'_>,
 ) -> Result<WithinLimits<'h>, Justification> {
     let lifetime = episode.created_ns..=episode.end_ns;
     let (limits, requests) = own_requests(history, timeline, episode.client, lifetime)?;
     let mut failed = requests.clone();
-    failed.retain(|request| !request.is_acknowledged());
+    // Any error code can be a reason to give up, even one that acknowledges a batch.
+    failed.retain(|request| request.reply() != Reply::Ok);
     failed.retain(|request| !is_outdated_metadata(request, &requests, episode));
     if let Some(permanent) = failed.iter().find_map(|one| permanent(one, &failed)) {
         return Err(permanent);
@@ -115,8 +116,8 @@ pub(super) fn examine<'h>(
 
 /// Returns the limits of `client` and the requests of its `lifetime`, if those show all that happened to it.
 pub(super) fn own_requests<'h>(
-    history: &'h History,
-    timeline: &Timeline,
+    history: &History,
+    timeline: &'h Timeline,
     client: Option<&str>,
     lifetime: RangeInclusive<u64>,
 ) -> Result<(ClientLimits, Vec<&'h Request>), Justification> {
@@ -125,12 +126,11 @@ pub(super) fn own_requests<'h>(
         return Err(Justification::Fault(fault.description.label.clone()));
     }
     let limits = history.header().and_then(|header| header.client_limits);
-    let log = history.request_log().filter(|log| !log.has_gaps);
-    let (limits, log) = limits.zip(log).ok_or(Justification::NoEvidence)?;
-    let own = requests_of(log, client);
+    let limits = limits.ok_or(Justification::NoEvidence)?;
+    let own = timeline.requests.possibly_from(client).map(Deref::deref);
     let requests = Vec::from_iter(own.filter(|request| lifetime.contains(&request.sent_ns)));
     // A client with another address bypasses the proxy.
-    if requests.is_empty() {
+    if requests.is_empty() || !timeline.requests.is_complete() {
         return Err(Justification::NoEvidence);
     }
     Ok((limits, requests))
@@ -144,17 +144,6 @@ pub(super) fn has_expired(timeout_ms: u64, waited_ns: u64) -> bool {
 /// Returns whether a wait is within the inaccuracy that [`has_expired`] allows a timer of `timeout_ms`.
 pub(super) fn is_negligible(timeout_ms: u64, waited_ns: u64) -> bool {
     waited_ns <= ms_to_ns(timeout_ms) / 100 * (100 - EXPIRED_PERCENT)
-}
-
-/// Iterates over the requests of `client`, or over all if the proxy could not tell its requests apart.
-pub(crate) fn requests_of<'h>(
-    log: &'h RequestLog,
-    client: Option<&str>,
-) -> impl Iterator<Item = &'h Request> {
-    let is_named = |name: &&str| log.requests.iter().any(|request| request.client == *name);
-    let client = client.filter(is_named);
-    let requests = log.requests.iter();
-    requests.filter(move |request| client.is_none_or(|name| request.client == name))
 }
 
 /// Returns whether `failed` is Metadata with an error of the broker, as for a topic that is being created,

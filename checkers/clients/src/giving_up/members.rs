@@ -23,7 +23,6 @@ use crate::{Facts, PipelineVerdict};
 const FATAL_ERROR: &str = "a member raised a fatal error, although every error was retriable and within the client's limits";
 const FAILED_CLOSE: &str = "a member's close timed out, although it was not waiting for a broker";
 const CRASH: &str = "a member's process exited by itself";
-const SIGKILL: i32 = 9;
 
 /// The latest incarnation of an instance.
 struct Member<'h> {
@@ -159,7 +158,7 @@ fn failure(facts: &Facts<'_>, victim: &Member<'_>, op: &Op) -> Option<Result<Fin
         },
         error,
     };
-    Some(match examine(facts.history, &facts.timeline, &episode) {
+    Some(match examine(facts.history, facts.timeline, &episode) {
         Ok(proof) => {
             let message = format!("{name} raised a fatal error at {time}: {error}.");
             Ok(proof.explain(Finding::from_events(
@@ -176,7 +175,7 @@ fn failure(facts: &Facts<'_>, victim: &Member<'_>, op: &Op) -> Option<Result<Fin
 /// adapter reports the errors of its library.
 fn crash(victim: &Member<'_>, exit: &InstanceExit, op: &Op) -> Option<Finding> {
     // No process sends itself SIGKILL, but a machine that is out of memory does.
-    let is_external = exit.expected || exit.signal == Some(SIGKILL);
+    let is_external = exit.expected || exit.is_killed();
     let is_own = exit.incarnation == victim.incarnation;
     let has_closed = victim.last_call.f == CLOSE && exit.code == Some(0);
     if is_external || !is_own || has_closed {

@@ -22,7 +22,6 @@ use plimsoll_checkers_core::finding::Finding;
 use plimsoll_checkers_core::verdict::Verdict;
 
 pub(crate) use self::blame::cited_request;
-pub(crate) use self::justification::requests_of;
 pub(crate) use self::members::check as check_members;
 pub use self::producers::check as check_producers;
 

@@ -2,7 +2,6 @@
 
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::member::CONNECT;
 use plimsoll_checkers_core::history::{Op, OpType};
 use plimsoll_checkers_core::timeline::FaultWindow;
 
@@ -97,8 +96,8 @@ fn calm_since(cx: &Context<'_>, group: &Group<'_>, fault: &FaultWindow, now: &Op
         .slow_ops
         .iter()
         .map(|slow| slow.invocation.time..=slow.completion.time);
-    let connects = cx.facts.history.ok_operations(CONNECT);
-    let connects = connects.map(|connect| connect.invocation.time..=connect.invocation.time);
+    let connects = cx.facts.timeline.members.connections();
+    let connects = connects.map(|connect| connect.at.time_ns..=connect.at.time_ns);
     other_faults
         .chain(slow_ops)
         .chain(connects)

@@ -1,13 +1,12 @@
 //! What the disturbances of a run can do to a member's requests.
 
-use plimsoll_checkers_core::history::pipeline::Coordinator;
-use plimsoll_checkers_core::history::{FaultAction, FaultEffect, HistoryError, Op};
+use plimsoll_checkers_core::history::{FaultAction, FaultEffect, Op};
 use plimsoll_checkers_core::timeline::FaultWindow;
 
+use crate::Facts;
 use crate::disturbance::{Disturbance, RECOVERY_NS};
 use crate::events::member;
 use crate::time::{Period, SECOND_NS};
-use crate::{Facts, Observed};
 
 /// A member whose operation takes this long may have been evicted in the meantime.
 const SLOW_NS: u64 = 2 * SECOND_NS;
@@ -54,7 +53,7 @@ pub(super) struct RequestEffects {
 }
 
 impl RequestEffects {
-    pub fn new(facts: &Facts<'_>, slow_ops: &[SlowOp<'_>]) -> Result<Self, HistoryError> {
+    pub fn new(facts: &Facts<'_>, slow_ops: &[SlowOp<'_>]) -> Self {
         let faults = facts.faults();
         let mut entries = Vec::from_iter(faults.map(|fault| Entry::from_fault(fault, facts)));
         for SlowOp {
@@ -68,13 +67,13 @@ impl RequestEffects {
                 Effect::Delay,
             ));
         }
-        for failover in Observed::<Coordinator>::all(facts.history)?.iter().skip(1) {
+        for failover in facts.timeline.group.coordinators().skip(1) {
             // The harness learns of a failover some time after it began.
-            let seen_ns = failover.op.time;
+            let seen_ns = failover.at.time_ns;
             let disturbance = Disturbance::new(seen_ns.saturating_sub(RECOVERY_NS), seen_ns);
             entries.push(Entry::new(disturbance, Effect::Failure));
         }
-        Ok(Self { entries })
+        Self { entries }
     }
 
     /// Leaves out the faults that can neither make a response stale nor a request late.

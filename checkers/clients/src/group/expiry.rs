@@ -3,11 +3,9 @@
 use std::ops::{Range, RangeInclusive};
 
 use plimsoll_checkers_core::finding::{Decision, Finding, Permitted};
-use plimsoll_checkers_core::history::pipeline::GroupState;
 
 use super::Context;
 use super::partition::Partition;
-use crate::pairs;
 use crate::retention::{expiry_age_ns, is_too_new_to_expire};
 
 /// Returns whether one of these offsets had a record that was too new for retention at `time_ns`.
@@ -58,7 +56,13 @@ fn expired_periods(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<RangeIncl
         let next = commits.partition_point(|commit| commit.op.time <= assigned_ns);
         let last = commits[..next].last()?;
         let due_ns = last.op.time.saturating_add(expiry_age_ns(retention_ms));
-        if assigned_ns < due_ns || !may_have_been_empty(cx, due_ns, assigned_ns) {
+        if assigned_ns < due_ns
+            || !cx
+                .facts
+                .timeline
+                .group
+                .may_have_been_empty(due_ns, assigned_ns)
+        {
             return None;
         }
         let higher = commits[next..]
@@ -67,19 +71,4 @@ fn expired_periods(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<RangeIncl
         Some(due_ns..=higher.map_or(u64::MAX, |commit| commit.op.time))
     });
     periods.collect()
-}
-
-/// A member that two consecutive descriptions list was in the group for all the time between them.
-fn may_have_been_empty(cx: &Context<'_>, from_ns: u64, to_ns: u64) -> bool {
-    let states = &cx.facts.group_states;
-    let count_until = |time_ns| states.partition_point(|state| state.op.time <= time_ns);
-    // The descriptions in the period, with the last one before it and the first one after it.
-    let states =
-        &states[count_until(from_ns).saturating_sub(1)..states.len().min(count_until(to_ns) + 1)];
-    let share_member = |before: &GroupState, after: &GroupState| {
-        let mut ids = before.members.iter().map(|member| &member.id);
-        ids.any(|id| after.members.iter().any(|member| member.id == *id))
-    };
-    states.first().is_none_or(|state| state.members.is_empty())
-        || pairs(states).any(|(before, after)| !share_member(&before.value, &after.value))
 }

@@ -84,7 +84,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
     let cx = Context {
         facts,
         settings,
-        effects: RequestEffects::new(facts, &group.slow_ops)?,
+        effects: RequestEffects::new(facts, &group.slow_ops),
     };
     for (name, definition) in ANOMALIES {
         verdict.checked(name, definition);

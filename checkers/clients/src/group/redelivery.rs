@@ -6,7 +6,7 @@
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::Op;
-use plimsoll_checkers_core::history::member::{CLOSE, CommitMode, REVOKED, RebalanceProtocol};
+use plimsoll_checkers_core::history::member::{CommitMode, REVOKED, RebalanceProtocol};
 use plimsoll_checkers_core::history::pipeline::GroupMember;
 
 use super::Context;
@@ -180,15 +180,14 @@ fn was_evicted(cx: &Context<'_>, assigned: &Op, revoked: &Op) -> bool {
         instance.is_some_and(|name| name != member(revoked))
     };
     // A member that closes must commit before it leaves, and may report the revocation after both.
-    let ops = cx.facts.history.ops();
-    let start = ops.partition_point(|op| op.index < assigned.index);
-    let mut during = ops[start..]
-        .iter()
-        .take_while(|op| op.index < revoked.index);
-    let close = during.find(|op| op.f == CLOSE && member(op) == member(revoked));
-    let end = close.unwrap_or(revoked);
-    let descriptions = cx.facts.group_states.iter();
+    let (start, revocation) = (assigned.moment(), revoked.moment());
+    let timeline = cx.facts.timeline;
+    let close = timeline
+        .members
+        .closed_at(member(revoked), start..revocation);
+    let period = start..close.unwrap_or(revocation);
+    let descriptions = timeline.group.states();
     descriptions
-        .filter(|state| (assigned.index..end.index).contains(&state.op.index))
+        .filter(|state| period.contains(&state.at))
         .any(|state| state.members.iter().all(is_another))
 }

@@ -7,11 +7,12 @@ use std::collections::BTreeMap;
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::pipeline::GroupState;
+use plimsoll_checkers_core::timeline::Recorded;
 
 use super::Context;
 use super::partition::{Claim, Partition};
+use crate::Facts;
 use crate::events::{at, member};
-use crate::{Facts, Observed};
 
 pub(super) const DEFINITION: &str = "two members owned a partition in the same generation";
 
@@ -56,14 +57,14 @@ pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Finding>
 
 /// Checks the coordinator's descriptions, which also cover libraries that hide the generation.
 pub(super) fn check_descriptions(facts: &Facts<'_>) -> Vec<Finding> {
-    let descriptions = facts.group_states.iter();
+    let descriptions = facts.timeline.group.states();
     descriptions
         .filter(|group| group.state == "Stable")
         .flat_map(check_description)
         .collect()
 }
 
-fn check_description(group: &Observed<'_, GroupState>) -> Vec<Finding> {
+fn check_description(group: &Recorded<GroupState>) -> Vec<Finding> {
     let cause = match group.epoch {
         Some(_) => Component::Broker.because("The coordinator computes the assignment (KIP-848)."),
         None => Component::Client.because("The group leader's library computes the assignment."),
@@ -77,10 +78,10 @@ fn check_description(group: &Observed<'_, GroupState>) -> Vec<Finding> {
             {
                 let message = format!(
                     "At {}, the stable group assigned {key} to both {other} and {}.",
-                    at(group.op),
+                    at(group.at),
                     owner.id
                 );
-                let finding = Finding::from_events(Anomaly::TwoOwners, message, [group.op]);
+                let finding = Finding::from_events(Anomaly::TwoOwners, message, [group.at]);
                 findings.push(finding.with_key(key).with_cause(cause.clone()));
             }
         }

@@ -2,9 +2,9 @@
 
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::Op;
-use plimsoll_checkers_core::history::events::NodeStart;
-use plimsoll_checkers_core::history::pipeline::{Coordinator, GroupMember};
+use plimsoll_checkers_core::history::pipeline::GroupMember;
+use plimsoll_checkers_core::history::{Moment, Op};
+use plimsoll_checkers_core::timeline::Timeline;
 
 use super::Context;
 use super::partition::Partition;
@@ -52,7 +52,7 @@ pub(super) fn check(
 /// Returns what the coordinator's last description before `now` says about a partition that no member
 /// consumes. Returns `None` if there is no description.
 pub(super) fn cause_kind(facts: &Facts<'_>, key: &str, now: &Op) -> Option<CauseKind> {
-    let group = facts.group_state_before(now)?;
+    let group = facts.timeline.group.state_before(now.moment())?;
     let Some(holder) = group.holder(key) else {
         return Some(match group.state.as_str() {
             "Stable" => CauseKind::OmittedFromAssignment,
@@ -67,7 +67,7 @@ pub(super) fn cause_kind(facts: &Facts<'_>, key: &str, now: &Op) -> Option<Cause
             .any(|other| other.instance == holder.instance && other.id != holder.id);
     if !has_twin {
         Some(CauseKind::UnclaimedAssignment)
-    } else if group.epoch.is_some() && was_reloaded(facts, holder, now) {
+    } else if group.epoch.is_some() && was_reloaded(facts.timeline, holder, now.moment()) {
         Some(CauseKind::ReloadedMember)
     } else {
         Some(CauseKind::StaleMember)
@@ -75,16 +75,17 @@ pub(super) fn cause_kind(facts: &Facts<'_>, key: &str, now: &Op) -> Option<Cause
 }
 
 /// Returns whether the coordinator at `now` has read `member` from its log, and did not see it join.
-fn was_reloaded(facts: &Facts<'_>, member: &GroupMember, now: &Op) -> bool {
-    let mut descriptions = facts.group_states.iter();
-    let first = descriptions.find(|state| state.members.iter().any(|other| other.id == member.id));
-    let is_later =
-        |op: &Op| first.is_some_and(|state| state.op.index < op.index && op.index < now.index);
-    let mut coordinators = facts.history.observations::<Coordinator>();
-    let current =
-        coordinators.rfind(|(op, coordinator)| !coordinator.transactional && op.index < now.index);
-    current.is_some_and(|(moved, coordinator)| {
-        let mut starts = facts.history.observations::<NodeStart>();
-        is_later(moved) || starts.any(|(op, start)| start.node == coordinator.node && is_later(op))
-    })
+fn was_reloaded(timeline: &Timeline, member: &GroupMember, now: Moment) -> bool {
+    let (Some(joined), Some(coordinator)) = (
+        timeline.group.first_listing(&member.id),
+        timeline.group.coordinator_before(now),
+    ) else {
+        return false;
+    };
+    // A broker loads a group when it becomes its coordinator, and when it restarts.
+    let mut loads = timeline
+        .nodes
+        .starts(&coordinator.node)
+        .chain([coordinator.at]);
+    loads.any(|load| joined < load && load < now)
 }

@@ -6,44 +6,45 @@ use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::calls::COMMITTED;
 use plimsoll_checkers_core::history::error_code::OFFSET_OUT_OF_RANGE;
-use plimsoll_checkers_core::history::events::{InstanceExit, InstanceStart};
 use plimsoll_checkers_core::history::member::{COMMIT, commit_offsets};
-use plimsoll_checkers_core::history::request_log::{Api, RequestLog, Response};
+use plimsoll_checkers_core::history::request_log::{Api, Response};
 use plimsoll_checkers_core::history::{History, Op};
+use plimsoll_checkers_core::timeline::{Instances, Requests, SentRequest, Timeline};
 
-use super::entry::{Entry, entries};
 use super::inference::Inference;
 use super::{membership, rewind};
-use crate::events::{last_polled_offset, offset_ranges, polled_records};
+use crate::events::{last_polled_offset, member, offset_ranges, polled_records};
 use crate::pairs;
 
 /// Returns `None` unless the requests explain `violation`.
 pub(super) fn infer(
     history: &History,
-    request_log: &RequestLog,
+    timeline: &Timeline,
     violation: &Finding,
 ) -> Option<Inference> {
+    let requests = &timeline.requests;
     let rules = Rules {
         history,
-        request_log,
+        instances: &timeline.instances,
+        requests,
         violation,
     };
     if violation.cause.kind == CauseKind::StaleSeek {
         return rules.lookup_after_seek();
     }
     // The other rules also depend on what was not sent.
-    if request_log.has_gaps {
+    if !requests.is_complete() {
         return None;
     }
     let events = || Vec::from_iter(violation.events(history));
-    let unprompted_rewind = || rewind::unprompted(history, request_log, violation);
+    let unprompted_rewind = || rewind::unprompted(history, requests, violation);
     match violation.anomaly {
         Anomaly::CommitRegression => rules.stale_commit(),
         Anomaly::LostCommit => rules.stale_commit().or_else(|| rules.missing_commit()),
         Anomaly::WrongCommittedOffset => rules.missing_commit(),
         Anomaly::Redelivery => rules.commit_after_leave(),
-        Anomaly::SpuriousEviction => membership::eviction(request_log, &events()),
-        Anomaly::RebalanceStorm => membership::storm(request_log, &events()),
+        Anomaly::SpuriousEviction => membership::eviction(requests, &events()),
+        Anomaly::RebalanceStorm => membership::storm(requests, &events()),
         Anomaly::StuckPartition => rules.failed_offset_fetch().or_else(|| rules.last_fetch()),
         Anomaly::StalledConsumers => rules.failed_offset_fetch_of_any_member(),
         Anomaly::PositionReset => rules
@@ -64,19 +65,22 @@ pub(super) fn infer(
 /// The rules for one violation. Each returns `None` if it does not apply.
 struct Rules<'a> {
     history: &'a History,
-    request_log: &'a RequestLog,
+    instances: &'a Instances,
+    requests: &'a Requests,
     violation: &'a Finding,
 }
 
 impl<'a> Rules<'a> {
     /// Iterates over the requests of one type about the violation's partition.
-    fn requests(&self, api: Api) -> impl DoubleEndedIterator<Item = Entry<'a>> {
+    fn requests(&self, api: Api) -> impl DoubleEndedIterator<Item = &'a SentRequest> {
         let key = &self.violation.key;
-        entries(self.request_log).filter(move |request| request.api == api && request.is_about(key))
+        self.requests
+            .iter()
+            .filter(move |request| request.api == api && request.is_about(key))
     }
 
     /// Returns the commits for the partition that were sent until `time_ns`, and that the broker accepted.
-    fn accepted_commits(&self, time_ns: u64) -> Vec<Entry<'a>> {
+    fn accepted_commits(&self, time_ns: u64) -> Vec<&'a SentRequest> {
         self.requests(Api::OffsetCommit)
             .filter(|commit| commit.is_accepted() && commit.sent_ns <= time_ns)
             .collect()
@@ -89,7 +93,7 @@ impl<'a> Rules<'a> {
         let to_ns = times_ns().max()?;
         let commits = self.accepted_commits(to_ns);
         let response_ns =
-            |commit: &Entry<'_>| commit.response.as_ref().map(|response| response.time_ns);
+            |commit: &SentRequest| commit.response.as_ref().map(|response| response.time_ns);
         let (newer, stale) = pairs(&commits).rfind(|(newer, stale)| {
             stale.fields.offset < newer.fields.offset
                 && response_ns(newer) <= Some(stale.sent_ns)
@@ -109,7 +113,7 @@ impl<'a> Rules<'a> {
     }
 
     /// Returns whether `stale` repeats a commit of the same generation that had failed before the `newer` one.
-    fn is_late_retry(&self, newer: &Entry<'_>, stale: &Entry<'_>) -> bool {
+    fn is_late_retry(&self, newer: &SentRequest, stale: &SentRequest) -> bool {
         self.requests(Api::OffsetCommit).any(|first| {
             first.position < newer.position
                 && !first.is_acknowledged()
@@ -137,10 +141,10 @@ impl<'a> Rules<'a> {
     }
 
     /// Returns whether the sender of the `stale` commit was told a lower offset after the `newer` one.
-    fn was_misled(&self, newer: &Entry<'_>, stale: &Entry<'_>) -> bool {
+    fn was_misled(&self, newer: &SentRequest, stale: &SentRequest) -> bool {
         self.requests(Api::OffsetFetch)
             .filter(|fetch| fetch.client == stale.client)
-            .filter_map(|fetch| fetch.request.received.as_ref())
+            .filter_map(|fetch| fetch.received.as_ref())
             .filter(|response| (newer.sent_ns..=stale.sent_ns).contains(&response.time_ns))
             .any(|response| {
                 response.error.is_none() && response.fields.offset < newer.fields.offset
@@ -154,13 +158,13 @@ impl<'a> Rules<'a> {
         let call = calls.find(|call| call.completion.is_some_and(|op| op.index == ack.index))?;
         let mut offsets = commit_offsets(&call.invocation.value)?.into_iter();
         let (_, offset) = offsets.find(|(key, _)| *key == self.violation.key)?;
-        if !entries(self.request_log).any(|request| request.is_from(ack)) {
+        if !self.requests.has_client(member(ack)) {
             return None;
         }
         // A library need not repeat an offset that any member has committed.
-        let commits: Vec<Entry<'_>> = self
+        let commits: Vec<&SentRequest> = self
             .requests(Api::OffsetCommit)
-            .filter(|commit| commit.sent_ns <= read.time && commit.may_be_applied())
+            .filter(|commit| commit.sent_ns <= read.time && commit.may_be_accepted())
             .collect();
         let Some(index) = commits
             .iter()
@@ -187,7 +191,9 @@ impl<'a> Rules<'a> {
             return None;
         }
         let revoked = self.violation.events(self.history).next()?;
-        let own: Vec<_> = entries(self.request_log)
+        let own: Vec<_> = self
+            .requests
+            .iter()
             .filter(|request| request.is_from(revoked))
             .collect();
         let assigned = own.iter().rposition(|request| {
@@ -222,7 +228,7 @@ impl<'a> Rules<'a> {
     }
 
     /// Returns the member's last ListOffsets request at whose result the records of `poll` start or continue.
-    fn followed_lookup(&self, poll: &Op) -> Option<Entry<'a>> {
+    fn followed_lookup(&self, poll: &Op) -> Option<&'a SentRequest> {
         let records = polled_records(poll, &self.violation.key);
         // A member that merely reads past the result has ignored it.
         let is_target = |response: &Response| {
@@ -266,20 +272,21 @@ impl<'a> Rules<'a> {
     }
 
     /// Returns the answered requests until `poll` whose responses can move its member in the partition.
-    fn responses_about_position(&self, poll: &Op) -> Vec<Entry<'a>> {
-        let can_move = |request: &Entry<'_>| match request.api {
+    fn responses_about_position(&self, poll: &Op) -> Vec<&'a SentRequest> {
+        let can_move = |request: &SentRequest| match request.api {
             Api::Fetch | Api::ListOffsets | Api::OffsetForLeaderEpoch => true,
             Api::OffsetFetch => !self.is_for_application(request),
             _ => false,
         };
-        entries(self.request_log)
+        self.requests
+            .iter()
             .filter(|request| request.is_from(poll) && request.sent_ns <= poll.time)
             // An error of the whole request has no partition.
             .filter(|request| {
                 let is_failure = request.partition.is_none() && request.received_error().is_some();
                 is_failure || (request.is_about(&self.violation.key) && request.received.is_some())
             })
-            .filter(can_move)
+            .filter(|request| can_move(request))
             .collect()
     }
 
@@ -306,17 +313,10 @@ impl<'a> Rules<'a> {
     /// The same for a stall of the whole group, which names neither a member nor a partition.
     fn failed_offset_fetch_of_any_member(&self) -> Option<Inference> {
         let end_ns = self.violation.events(self.history).last()?.time;
-        let requests = self.request_log.requests.iter();
+        let requests = self.requests.iter();
         let mut clients = BTreeSet::from_iter(requests.map(|request| request.client.as_str()));
         // A member that has ended has a reason to ask no further.
-        for (op, exit) in self.history.observations::<InstanceExit>() {
-            let mut starts = self.history.observations::<InstanceStart>();
-            let has_restarted = starts
-                .any(|(later, start)| later.index > op.index && start.instance == exit.instance);
-            if op.time <= end_ns && !has_restarted {
-                clients.remove(exit.instance.as_str());
-            }
-        }
+        clients.retain(|client| !self.instances.has_ended(client, end_ns));
         let mut clients = clients.into_iter();
         clients.find_map(|client| self.last_failed_offset_fetch(client, None, end_ns))
     }
@@ -329,8 +329,8 @@ impl<'a> Rules<'a> {
         key: Option<&str>,
         end_ns: u64,
     ) -> Option<Inference> {
-        let is_about_key = |request: &Entry<'_>| key.is_none_or(|key| request.is_about(key));
-        let is_relevant = |request: &Entry<'_>| match request.api {
+        let is_about_key = |request: &SentRequest| key.is_none_or(|key| request.is_about(key));
+        let is_relevant = |request: &SentRequest| match request.api {
             // An error of the whole request has no partition.
             Api::OffsetFetch => {
                 (request.partition.is_none() || is_about_key(request))
@@ -339,7 +339,7 @@ impl<'a> Rules<'a> {
             Api::Fetch => is_about_key(request),
             _ => false,
         };
-        let last = entries(self.request_log).rfind(|request| {
+        let last = self.requests.iter().rfind(|request| {
             request.client == client && request.sent_ns <= end_ns && is_relevant(request)
         })?;
         let has_failed = last.api == Api::OffsetFetch && last.received_error().is_some();
@@ -348,7 +348,7 @@ impl<'a> Rules<'a> {
 
     /// Returns whether a call of `committed` can have sent this OffsetFetch. Its response goes to the
     /// application, and does not tell the library where to start.
-    fn is_for_application(&self, request: &Entry<'_>) -> bool {
+    fn is_for_application(&self, request: &SentRequest) -> bool {
         self.history.operations().any(|call| {
             let end_ns = call.completion.map_or(u64::MAX, |op| op.time);
             call.f() == COMMITTED
@@ -360,7 +360,7 @@ impl<'a> Rules<'a> {
     /// Compares the owner's last Fetch response with the last record that any member received.
     fn last_fetch(&self) -> Option<Inference> {
         let (first, poll) = self.violation.first_and_last(self.history)?;
-        if !entries(self.request_log).any(|request| request.is_from(poll)) {
+        if !self.requests.has_client(member(poll)) {
             return None;
         }
         let delivered = self
@@ -379,7 +379,7 @@ impl<'a> Rules<'a> {
                 && fetch.received.is_some()
         });
         let is_new = |end: i64| delivered.is_none_or(|delivered| end.saturating_sub(1) > delivered);
-        let kind = match fetch.and_then(|fetch| fetch.request.received.as_ref()) {
+        let kind = match fetch.and_then(|fetch| fetch.received.as_ref()) {
             Some(response) if response.error.is_some() => CauseKind::FetchError,
             Some(response) if response.fields.end_offset.is_some_and(is_new) => {
                 CauseKind::FetchedNotDelivered

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::finding::Finding;
 use plimsoll_checkers_core::history::History;
-use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog};
+use plimsoll_checkers_core::history::request_log::{Api, Request};
+use plimsoll_checkers_core::timeline::Requests;
 use serde::{Deserialize, Serialize};
 
 /// Of a long series of requests that took part, this many are kept at each end.
@@ -28,23 +29,22 @@ pub struct CitedRequest {
 /// Returns the requests at the positions `involved` with their context, in the order of time.
 pub(super) fn select(
     history: &History,
-    request_log: &RequestLog,
+    requests: &Requests,
     violation: &Finding,
     involved: Vec<usize>,
 ) -> Vec<CitedRequest> {
-    let all = &request_log.requests;
     let involved = BTreeSet::from_iter(involved);
     let is_context = |client: Option<&String>, position: &usize| {
-        let request = &all[*position];
+        let request = &requests[*position];
         client.is_none_or(|client| *client == request.client)
             && is_relevant(request, &violation.key)
     };
     let mut shown = BTreeSet::new();
     for &position in ends(&involved) {
-        let is_related = |index: &usize| is_context(Some(&all[position].client), index);
+        let is_related = |index: &usize| is_context(Some(&requests[position].client), index);
         shown.extend((0..position).rev().filter(is_related).take(BEFORE_INVOLVED));
         shown.extend(
-            (position + 1..all.len())
+            (position + 1..requests.len())
                 .filter(is_related)
                 .take(AFTER_INVOLVED),
         );
@@ -55,8 +55,9 @@ pub(super) fn select(
         for event in events.first().into_iter().chain(events.last()) {
             // The harness's own events have no requests, so those of every client are shown.
             let client = event.client.as_ref();
-            let client = client.filter(|name| all.iter().any(|request| request.client == **name));
-            let earlier = (0..all.partition_point(|request| request.sent_ns <= event.time)).rev();
+            let client = client.filter(|name| requests.has_client(name));
+            let earlier =
+                (0..requests.partition_point(|request| request.sent_ns <= event.time)).rev();
             shown.extend(
                 earlier
                     .filter(|index| is_context(client, index))
@@ -66,7 +67,7 @@ pub(super) fn select(
     }
     let cite = |position| CitedRequest {
         is_involved: involved.contains(&position),
-        request: all[position].clone(),
+        request: Request::clone(&requests[position]),
     };
     shown.into_iter().map(cite).collect()
 }

@@ -2,16 +2,15 @@
 
 use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::history::member::Connected;
-use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog};
+use plimsoll_checkers_core::history::request_log::{Api, Request};
 use plimsoll_checkers_core::history::{Op, error_code};
+use plimsoll_checkers_core::timeline::{Requests, SentRequest};
 
-use super::entry::{Entry, entries};
 use super::inference::Inference;
 use crate::events::parse_value;
 use crate::time::{Period, ms_to_ns};
 
 const HEARTBEATS: [Api; 2] = [Api::Heartbeat, Api::ConsumerGroupHeartbeat];
-const CHANGES: [Api; 3] = [Api::JoinGroup, Api::SyncGroup, Api::LeaveGroup];
 const FENCING_ERRORS: [i16; 4] = [
     error_code::ILLEGAL_GENERATION,
     error_code::UNKNOWN_MEMBER_ID,
@@ -20,13 +19,13 @@ const FENCING_ERRORS: [i16; 4] = [
 ];
 
 /// Looks for what the evicted member itself did between the two descriptions of its group.
-pub(super) fn eviction(request_log: &RequestLog, events: &[&Op]) -> Option<Inference> {
+pub(super) fn eviction(requests: &Requests, events: &[&Op]) -> Option<Inference> {
     let [before, connect, after] = *events else {
         return None;
     };
-    let mut own = membership_requests(request_log, connect.time..=after.time);
+    let mut own = membership_requests(requests, connect.time..=after.time);
     own.retain(|request| request.is_from(connect));
-    let has_left = |request: &Entry<'_>| request.sent_ns >= before.time && request.is_leave();
+    let has_left = |request: &SentRequest| request.sent_ns >= before.time && request.is_leave();
     find(&own, CauseKind::LeftGroup, has_left).or_else(|| {
         let patience_ms = parse_value::<Connected>(connect).ok()?.patience_ms?;
         missed_heartbeats(&own, ms_to_ns(patience_ms), before.time..=after.time)
@@ -34,7 +33,7 @@ pub(super) fn eviction(request_log: &RequestLog, events: &[&Op]) -> Option<Infer
 }
 
 /// Looks for a silence of `patience_ns` after one of a member's `own` requests that ended in `period`.
-fn missed_heartbeats(own: &[Entry<'_>], patience_ns: u64, period: Period) -> Option<Inference> {
+fn missed_heartbeats(own: &[&SentRequest], patience_ns: u64, period: Period) -> Option<Inference> {
     for (index, request) in own.iter().enumerate() {
         let next_ns = own
             .get(index + 1)
@@ -58,14 +57,14 @@ fn session_start_ns(request: &Request) -> Option<u64> {
 }
 
 /// Looks for what any member did between the first and the last rebalance.
-pub(super) fn storm(request_log: &RequestLog, events: &[&Op]) -> Option<Inference> {
-    let requests = membership_requests(request_log, events.first()?.time..=events.last()?.time);
-    let is_fenced = |request: &Entry<'_>| {
+pub(super) fn storm(requests: &Requests, events: &[&Op]) -> Option<Inference> {
+    let requests = membership_requests(requests, events.first()?.time..=events.last()?.time);
+    let is_fenced = |request: &SentRequest| {
         request
             .received_error()
             .is_some_and(|code| FENCING_ERRORS.contains(&code))
     };
-    let is_join = |request: &Entry<'_>| request.api == Api::JoinGroup;
+    let is_join = |request: &SentRequest| request.api == Api::JoinGroup;
     find(&requests, CauseKind::LeftGroup, |request| {
         request.is_leave()
     })
@@ -73,18 +72,19 @@ pub(super) fn storm(request_log: &RequestLog, events: &[&Op]) -> Option<Inferenc
     .or_else(|| find(&requests, CauseKind::Rejoined, is_join))
 }
 
-fn membership_requests(request_log: &RequestLog, period: Period) -> Vec<Entry<'_>> {
-    entries(request_log)
-        .filter(|request| HEARTBEATS.contains(&request.api) || CHANGES.contains(&request.api))
+fn membership_requests(requests: &Requests, period: Period) -> Vec<&SentRequest> {
+    requests
+        .iter()
+        .filter(|request| request.api.is_membership())
         .filter(|request| period.contains(&request.sent_ns))
         .collect()
 }
 
 /// Concludes `kind` if one of `requests` shows it.
 fn find(
-    requests: &[Entry<'_>],
+    requests: &[&SentRequest],
     kind: CauseKind,
-    shows: impl Fn(&Entry<'_>) -> bool,
+    shows: impl Fn(&SentRequest) -> bool,
 ) -> Option<Inference> {
     let found = requests.iter().filter(|request| shows(request));
     let positions: Vec<usize> = found.map(|request| request.position).collect();

@@ -5,11 +5,10 @@
 use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::FOLLOW_LIMIT_NS;
-use plimsoll_checkers_core::history::pipeline::GroupState;
-use plimsoll_checkers_core::history::request_log::{Api, Fields, Request, RequestLog, Response};
+use plimsoll_checkers_core::history::request_log::{Api, Fields, Request, Response};
 use plimsoll_checkers_core::history::{History, error_code};
+use plimsoll_checkers_core::timeline::{Requests, SentRequest, Timeline};
 
-use super::entry::{Entry, entries};
 use super::inference::Inference;
 use crate::time::ms_to_ns;
 
@@ -31,19 +30,21 @@ const ROUTING_ERRORS: [i16; 5] = [
 /// Returns `None` unless `violation` is a stall that the client's metadata explains.
 pub(super) fn infer(
     history: &History,
-    request_log: &RequestLog,
+    timeline: &Timeline,
     violation: &Finding,
 ) -> Option<Inference> {
-    if request_log.has_gaps {
+    let requests = &timeline.requests;
+    if !requests.is_complete() {
         return None;
     }
     let stall = match violation.anomaly {
-        Anomaly::StuckProducer => Stall::of_producer(request_log, violation),
+        Anomaly::StuckProducer => Stall::of_producer(requests, violation),
         Anomaly::StuckPartition => Stall::of_owner(history, violation),
-        Anomaly::UnownedPartition => Stall::of_assignee(history, violation),
+        Anomaly::UnownedPartition => Stall::of_assignee(history, timeline, violation),
         _ => None,
     }?;
-    let own: Vec<_> = entries(request_log)
+    let own: Vec<_> = requests
+        .iter()
         .filter(|request| request.client == stall.client && request.sent_ns <= stall.end_ns)
         .collect();
     stall
@@ -70,9 +71,9 @@ struct Stall<'a> {
 }
 
 impl<'a> Stall<'a> {
-    fn of_producer(request_log: &RequestLog, violation: &'a Finding) -> Option<Self> {
+    fn of_producer(requests: &Requests, violation: &'a Finding) -> Option<Self> {
         let value = violation.values.first()?;
-        let mut all = request_log.requests.iter();
+        let mut all = requests.iter();
         let last = all.rfind(|request| {
             request.is_about(&violation.key) && request.fields.values.contains(value)
         })?;
@@ -98,7 +99,7 @@ impl<'a> Stall<'a> {
     }
 
     /// The member whose poll shows the stall need not be the one that the coordinator chose.
-    fn of_assignee(history: &History, violation: &'a Finding) -> Option<Self> {
+    fn of_assignee(history: &History, timeline: &Timeline, violation: &'a Finding) -> Option<Self> {
         // Such an assignee is an earlier process of its instance.
         if matches!(
             violation.cause.kind,
@@ -107,10 +108,9 @@ impl<'a> Stall<'a> {
             return None;
         }
         let stall = Self::of_owner(history, violation)?;
-        let mut descriptions = history.observations::<GroupState>();
-        let (_, group) = descriptions.rfind(|(op, _)| op.time <= stall.end_ns)?;
+        let assignee = timeline.group.owner(stall.key, stall.end_ns)?;
         Some(Self {
-            client: group.holder(stall.key)?.instance.clone()?,
+            client: assignee.instance.clone()?,
             is_unclaimed: true,
             ..stall
         })
@@ -123,23 +123,27 @@ impl<'a> Stall<'a> {
     }
 
     /// Returns the late requests for the partition that a broker responded to.
-    fn attempts<'r>(&self, own: &[Entry<'r>]) -> Vec<Entry<'r>> {
-        let is_attempt = |request: &Entry<'_>| {
+    fn attempts<'r>(&self, own: &[&'r SentRequest]) -> Vec<&'r SentRequest> {
+        let is_attempt = |request: &SentRequest| {
             ROUTED.contains(&request.api)
                 && request.is_about(self.key)
                 && request.response.is_some()
                 && self.is_late(request)
         };
-        own.iter().copied().filter(is_attempt).collect()
+        own.iter()
+            .copied()
+            .filter(|request| is_attempt(request))
+            .collect()
     }
 
     /// Returns what Metadata told the client about the partition, in the order of arrival.
-    fn descriptions<'r>(&self, own: &[Entry<'r>]) -> Vec<Description<'r>> {
+    fn descriptions<'r>(&self, own: &[&'r SentRequest]) -> Vec<Description<'r>> {
         let mut descriptions = Vec::new();
-        for &Entry { position, request } in own {
+        for &request in own {
             if request.describes(self.key)
                 && let Some(response) = &request.received
             {
+                let position = request.position;
                 descriptions.push(Description { position, response });
             }
         }
@@ -149,18 +153,18 @@ impl<'a> Stall<'a> {
 
     /// Looks for rejected requests that contradict the client's latest metadata. A single one may have
     /// crossed that response.
-    fn ignored_response(&self, own: &[Entry<'_>]) -> Option<Inference> {
+    fn ignored_response(&self, own: &[&SentRequest]) -> Option<Inference> {
         let descriptions = self.descriptions(own);
         let attempts = self.attempts(own);
         let (latest, earlier) = descriptions.split_last()?;
         let last_two = attempts.last_chunk::<2>()?;
         let told = latest.response;
-        let is_wrong = |attempt: &Entry<'_>| {
+        let is_wrong = |attempt: &SentRequest| {
             attempt.sent_ns > told.time_ns
                 && is_misrouted(attempt)
                 && contradicts(attempt, &told.fields)
         };
-        if told.error.is_some() || !last_two.iter().all(is_wrong) {
+        if told.error.is_some() || !last_two.iter().copied().all(is_wrong) {
             return None;
         }
         let told = &told.fields;
@@ -200,7 +204,7 @@ impl<'a> Stall<'a> {
 
     /// Looks for a running client that has a reason to refresh its metadata, and does not. No component is
     /// named, because the proxy misses attempts on broken connections.
-    fn missing_refresh(&self, own: &[Entry<'_>]) -> Option<Inference> {
+    fn missing_refresh(&self, own: &[&SentRequest]) -> Option<Inference> {
         let refresh = own.iter().rfind(|request| request.api == Api::Metadata)?;
         let is_running = own.last().is_some_and(|last| self.is_late(last));
         if !is_running || self.is_late(refresh) {

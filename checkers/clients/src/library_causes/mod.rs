@@ -1,12 +1,11 @@
 //! Tells the violations of a run apart by their causes, with the help of the clients' requests.
 //!
-//! The operations show only what a client library reported. The [`RequestLog`] has what it really sent and
+//! The operations show only what a client library reported. The request log has what it really sent and
 //! received, which often shows whether the library or the broker is at fault. Nothing here changes
 //! whether a run is valid.
 
 mod calls;
 mod consumers;
-mod entry;
 mod excerpt;
 mod inference;
 mod membership;
@@ -24,9 +23,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_checkers_core::cause::{Cause, CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::InstanceExit;
-use plimsoll_checkers_core::history::request_log::RequestLog;
 use plimsoll_checkers_core::history::{History, Model, Observation};
-use plimsoll_checkers_core::verdict::Verdict;
+use plimsoll_checkers_core::timeline::Timeline;
+use plimsoll_checkers_core::verdict::{Validity, Verdict};
 use plimsoll_checkers_log::LogVerdict;
 use serde::{Deserialize, Serialize};
 
@@ -70,24 +69,38 @@ pub struct ExampleFinding {
 /// A history and its request log, indexed.
 struct Analysis<'a> {
     history: &'a History,
-    request_log: &'a RequestLog,
+    timeline: &'a Timeline,
     records: Records<'a>,
     transactions: Transactions<'a>,
 }
 
 impl<'a> Analysis<'a> {
-    fn new(history: &'a History, request_log: &'a RequestLog) -> Self {
+    fn new(history: &'a History, timeline: &'a Timeline) -> Self {
+        let requests = &timeline.requests;
         Self {
             history,
-            request_log,
-            records: Records::new(history, request_log),
-            transactions: Transactions::new(history, request_log),
+            timeline,
+            records: Records::new(history, requests),
+            transactions: Transactions::new(history, requests),
         }
+    }
+
+    /// Returns `None` unless the requests are those of a client library, and the run did not pass.
+    fn of_run<D>(
+        verdict: &Verdict<D>,
+        history: &'a History,
+        timeline: &'a Timeline,
+    ) -> Option<Self> {
+        let setup = history.header()?.setup.as_ref()?;
+        let is_needed = setup.uses_client_library == Some(true)
+            && verdict.valid() != Validity::Valid
+            && timeline.requests.is_recorded();
+        is_needed.then(|| Self::new(history, timeline))
     }
 
     fn infer(&self, violation: &Finding) -> Inference {
         if let Some(id) = giving_up::cited_request(violation) {
-            let parts = entry::entries(self.request_log).filter(|part| part.id == id);
+            let parts = self.timeline.requests.iter().filter(|part| part.id == id);
             return Inference::default().citing(parts.map(|part| part.position));
         }
         if violation.anomaly == Anomaly::StalledProducer {
@@ -96,8 +109,8 @@ impl<'a> Analysis<'a> {
         }
         self.transactions
             .infer(violation)
-            .or_else(|| metadata::infer(self.history, self.request_log, violation))
-            .or_else(|| consumers::infer(self.history, self.request_log, violation))
+            .or_else(|| metadata::infer(self.history, self.timeline, violation))
+            .or_else(|| consumers::infer(self.history, self.timeline, violation))
             .unwrap_or_else(|| self.records.infer(violation))
     }
 
@@ -129,9 +142,14 @@ impl<'a> Analysis<'a> {
     }
 }
 
-/// Finds the causes that the history alone left open, as far as `request_log` allows.
-pub fn refine(findings: &mut [Finding], history: &History, request_log: &RequestLog) {
-    let analysis = Analysis::new(history, request_log);
+/// Finds the causes that the history alone left open, as far as the requests of a client library allow.
+pub fn refine<D>(verdict: &mut Verdict<D>, history: &History, timeline: &Timeline) {
+    if let Some(analysis) = Analysis::of_run(verdict, history, timeline) {
+        refine_findings(&mut verdict.findings, &analysis);
+    }
+}
+
+fn refine_findings(findings: &mut [Finding], analysis: &Analysis<'_>) {
     for violation in findings.iter_mut().filter(|finding| finding.is_violation()) {
         let cause = analysis.cause_of(violation);
         if cause.component != violation.cause.component {
@@ -142,8 +160,11 @@ pub fn refine(findings: &mut [Finding], history: &History, request_log: &Request
 }
 
 /// Like [`refine`], for a log. A loss that turns out to be the brokers' gets its cause in the cluster.
-pub fn refine_log(verdict: &mut LogVerdict, history: &History, request_log: &RequestLog) {
-    refine(&mut verdict.findings, history, request_log);
+pub fn refine_log(verdict: &mut LogVerdict, history: &History, timeline: &Timeline) {
+    let Some(analysis) = Analysis::of_run(verdict, history, timeline) else {
+        return;
+    };
+    refine_findings(&mut verdict.findings, &analysis);
     let measures = &verdict.detail.measures;
     let loss_causes = BTreeMap::from_iter(measures.lost.iter().filter_map(|record| {
         let kind = measures.causes.get(record.cause)?.kind;
@@ -168,17 +189,17 @@ pub fn refine_log(verdict: &mut LogVerdict, history: &History, request_log: &Req
 pub fn explain<D>(
     verdict: &Verdict<D>,
     history: &History,
-    request_log: Option<&RequestLog>,
+    timeline: &Timeline,
 ) -> Vec<ExampleFinding> {
-    let analysis = request_log.map(|request_log| Analysis::new(history, request_log));
+    let analysis = Analysis::of_run(verdict, history, timeline);
     let analysis = analysis.as_ref();
     let mut violations = distinct_violations(&verdict.findings);
     if violations.is_empty() {
         if verdict.counts.contains_key(BLOCKED_COUNT) {
-            return Vec::from_iter(blocked_call(history, analysis));
+            return Vec::from_iter(blocked_call(history, timeline, analysis));
         }
         if !verdict.counts.contains_key(FENCED_COUNT) {
-            violations = stalls(history, analysis);
+            violations = stalls(history, timeline, analysis);
         }
     }
     let example = |violation| {
@@ -189,15 +210,15 @@ pub fn explain<D>(
 }
 
 /// Returns the clients that the scenario gave up on.
-fn stalls(history: &History, analysis: Option<&Analysis<'_>>) -> Vec<Finding> {
-    let mut stalls = Vec::from_iter(stall::find(history));
+fn stalls(history: &History, timeline: &Timeline, analysis: Option<&Analysis<'_>>) -> Vec<Finding> {
+    let mut stalls = Vec::from_iter(stall::find(history, timeline));
     let Some(analysis) = analysis else {
         return stalls;
     };
-    // Only a library's request log is passed in, and only in the log workload does it make the awaited writes.
+    // A scenario waits for the writes of a library only in the log workload. Elsewhere the harness makes them.
     if is_log(history) {
         let producer = stall::find_producer(history);
-        stalls.extend(producer.or_else(|| stall::find_fatal_error(history, analysis.request_log)));
+        stalls.extend(producer.or_else(|| stall::find_fatal_error(history, &timeline.requests)));
     }
     for stall in &mut stalls {
         stall.cause = analysis.cause_of(stall);
@@ -218,7 +239,7 @@ fn cite(
     involved: Vec<usize>,
 ) -> ExampleFinding {
     let requests = analysis.map(|analysis| {
-        excerpt::select(analysis.history, analysis.request_log, &violation, involved)
+        excerpt::select(history, &analysis.timeline.requests, &violation, involved)
     });
     let last = violation.events(history).last();
     ExampleFinding {
@@ -229,8 +250,12 @@ fn cite(
     }
 }
 
-fn blocked_call(history: &History, analysis: Option<&Analysis<'_>>) -> Option<ExampleFinding> {
-    let call = Facts::new(history).ok()?.blocked_call()?;
+fn blocked_call(
+    history: &History,
+    timeline: &Timeline,
+    analysis: Option<&Analysis<'_>>,
+) -> Option<ExampleFinding> {
+    let call = Facts::new(history, timeline).ok()?.blocked_call()?;
     let inference = analysis.and_then(|analysis| analysis.transactions.blocked(call));
     let inference = inference.unwrap_or_default();
     let violation = stall::blocked(call, inference.kind);

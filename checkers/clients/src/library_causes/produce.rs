@@ -6,13 +6,13 @@ use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::error_code::{
-    DUPLICATE_SEQUENCE_NUMBER, OUT_OF_ORDER_SEQUENCE_NUMBER, UNKNOWN_PRODUCER_ID,
+    OUT_OF_ORDER_SEQUENCE_NUMBER, UNKNOWN_PRODUCER_ID,
 };
 use plimsoll_checkers_core::history::events::TopicRead;
-use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog, Response};
+use plimsoll_checkers_core::history::request_log::{Api, Request};
 use plimsoll_checkers_core::history::{History, OpType};
+use plimsoll_checkers_core::timeline::{Requests, SentRequest};
 
-use super::entry::Entry;
 use super::inference::Inference;
 use super::sequences::{is_first_overtaken, is_forgotten, overtaker};
 use crate::events::is_library_send;
@@ -43,9 +43,7 @@ struct Report {
 /// One record of one Produce request.
 #[derive(Clone, Copy)]
 struct Attempt<'a> {
-    /// The request's position in the request log.
-    position: usize,
-    request: &'a Request,
+    request: &'a SentRequest,
     /// The record's position in the batch.
     delta: i64,
     value: i64,
@@ -61,12 +59,9 @@ impl<'a> Attempt<'a> {
         })
     }
 
-    /// Returns whether the client got a response that it may report as a success.
-    fn is_acknowledged(&self) -> bool {
-        // With a duplicate sequence number, the broker says that it has the batch.
-        let is_success =
-            |response: &Response| matches!(response.error, None | Some(DUPLICATE_SEQUENCE_NUMBER));
-        self.request.received.as_ref().is_some_and(is_success)
+    /// Returns the position of its request in the request log.
+    fn position(&self) -> usize {
+        self.request.position
     }
 
     fn offset(&self) -> Option<i64> {
@@ -84,10 +79,9 @@ fn unearned_success(attempts: &[Attempt<'_>]) -> CauseKind {
     }
 }
 
-fn reissued_producers(request_log: &RequestLog) -> BTreeSet<Producer> {
+fn reissued_producers(requests: &Requests) -> BTreeSet<Producer> {
     let mut issued = BTreeSet::new();
-    request_log
-        .requests
+    requests
         .iter()
         .filter(|request| request.api == Api::InitProducerId)
         .filter_map(|request| request.received.as_ref()?.fields.producer)
@@ -102,7 +96,7 @@ pub(super) struct Records<'a> {
     attempts: BTreeMap<&'a str, BTreeMap<i64, Vec<Attempt<'a>>>>,
     slots: BTreeMap<Slot<'a>, Vec<Attempt<'a>>>,
     /// The batches of each producer, in the order in which it sent them.
-    batches: BTreeMap<Producer, Vec<Entry<'a>>>,
+    batches: BTreeMap<Producer, Vec<&'a SentRequest>>,
     reports: BTreeMap<RecordId<'a>, Report>,
     /// The records that a read returned.
     stored: BTreeSet<RecordId<'a>>,
@@ -115,17 +109,19 @@ pub(super) struct Records<'a> {
 }
 
 impl<'a> Records<'a> {
-    pub fn new(history: &'a History, request_log: &'a RequestLog) -> Self {
+    pub fn new(history: &'a History, requests: &'a Requests) -> Self {
         let mut records = Self::default();
-        let requests = request_log.requests.iter().enumerate();
-        for (position, request) in requests.filter(|(_, request)| request.api == Api::Produce) {
-            records.add(position, request);
+        for request in requests
+            .iter()
+            .filter(|request| request.api == Api::Produce)
+        {
+            records.add(request);
         }
         let reads = history.observations::<TopicRead>();
         records.topic_reads = reads.map(|(op, read)| (op.index, read)).collect();
-        records.reissued = reissued_producers(request_log);
+        records.reissued = reissued_producers(requests);
         // A client with another address bypasses the proxy.
-        records.is_complete = !request_log.has_gaps && !records.attempts.is_empty();
+        records.is_complete = requests.is_complete() && !records.attempts.is_empty();
         for op in history.ops() {
             if is_library_send(history, op) {
                 for send in op.value.sends() {
@@ -146,15 +142,13 @@ impl<'a> Records<'a> {
         records
     }
 
-    fn add(&mut self, position: usize, request: &'a Request) {
+    fn add(&mut self, request: &'a SentRequest) {
         let key = request.partition.as_deref().unwrap_or_default();
         if let Some(producer) = request.fields.producer {
-            let batch = Entry { position, request };
-            self.batches.entry(producer).or_default().push(batch);
+            self.batches.entry(producer).or_default().push(request);
         }
         for (&value, delta) in request.fields.values.iter().zip(0..) {
             let attempt = Attempt {
-                position,
                 request,
                 delta,
                 value,
@@ -187,7 +181,7 @@ impl<'a> Records<'a> {
         let is_loss = violation.anomaly == Anomaly::LostWrite
             || violation.cause.kind == CauseKind::MissingFromLog;
         let rivals = attempts().filter_map(|attempt| self.rival(attempt));
-        let positions = attempts().chain(rivals).map(|attempt| attempt.position);
+        let positions = attempts().chain(rivals).map(|attempt| attempt.position());
         let is_appended = |attempt: &Attempt<'a>| {
             attempt.request.is_accepted() && self.earlier_uses(attempt).is_empty()
         };
@@ -245,7 +239,7 @@ impl<'a> Records<'a> {
             let request = attempt.request;
             if request.ended_ns <= end_ns && request.received.is_some() {
                 let last = last_attempts.entry(request.produced()).or_insert(attempt);
-                if attempt.position > last.position {
+                if attempt.position() > last.position() {
                     *last = attempt;
                 }
             }
@@ -268,11 +262,11 @@ impl<'a> Records<'a> {
             return None;
         };
         let copies = self.slots.get(&retry.slot()?)?;
-        Some(inference.citing(copies.iter().map(|copy| copy.position)))
+        Some(inference.citing(copies.iter().map(|copy| copy.position())))
     }
 
     /// Returns the batches with the producer epoch and the partition of `batch`, in the order of sending.
-    fn batches_beside(&self, batch: &Request) -> Vec<Entry<'a>> {
+    fn batches_beside(&self, batch: &Request) -> Vec<&'a SentRequest> {
         let producer = batch.fields.producer;
         let batches = producer.and_then(|producer| self.batches.get(&producer));
         let batches = batches.into_iter().flatten().copied();
@@ -314,7 +308,7 @@ impl<'a> Records<'a> {
         for batch in batches {
             let previous = latest.insert(batch.produced(), batch);
             let follows_failure = previous.is_some_and(|previous| {
-                let has_failed = !previous.is_accepted() && !previous.is_unanswered();
+                let has_failed = !previous.may_be_accepted();
                 has_failed && previous.fields.sequence < batch.fields.sequence
             });
             match batch.received_error() {
@@ -330,7 +324,7 @@ impl<'a> Records<'a> {
     fn earlier_uses(&self, attempt: &Attempt<'a>) -> Vec<&Attempt<'a>> {
         let uses = attempt.slot().and_then(|slot| self.slots.get(&slot));
         let is_other = |other: &&Attempt<'_>| {
-            other.position < attempt.position
+            other.position() < attempt.position()
                 && other.value != attempt.value
                 && other.request.is_forwarded
         };
@@ -351,9 +345,7 @@ impl<'a> Records<'a> {
         let attempts = self.attempts(id);
         if result == OpType::Fail {
             // The records of an aborted transaction are appended too.
-            let may_be_appended = |attempt: &Attempt<'_>| {
-                attempt.request.is_accepted() || attempt.request.is_unanswered()
-            };
+            let may_be_appended = |attempt: &Attempt<'_>| attempt.request.may_be_accepted();
             let is_wrong = offset.is_none() && !is_loss && attempts.iter().any(may_be_appended);
             return is_wrong.then_some(CauseKind::MisreportedFailure);
         }
@@ -367,7 +359,10 @@ impl<'a> Records<'a> {
             let offsets = offset.zip(attempt.offset());
             !is_loss && offsets.is_some_and(|(reported, actual)| reported != actual)
         };
-        match attempts.iter().rfind(|attempt| attempt.is_acknowledged()) {
+        match attempts
+            .iter()
+            .rfind(|attempt| attempt.request.is_acknowledged())
+        {
             None => Some(unearned_success(attempts)),
             Some(last) if self.rival(last).is_some() => self.reuse(last),
             Some(last) => is_misreported(last).then_some(CauseKind::MisreportedOffset),
@@ -378,7 +373,10 @@ impl<'a> Records<'a> {
     /// that lacks the record has that rival at the acknowledged offset.
     fn changed_topic_loss(&self, violation: &Finding, id: RecordId<'_>) -> Option<CauseKind> {
         let attempts = self.attempts(id);
-        let Some(last) = attempts.iter().rfind(|attempt| attempt.is_acknowledged()) else {
+        let Some(last) = attempts
+            .iter()
+            .rfind(|attempt| attempt.request.is_acknowledged())
+        else {
             return Some(unearned_success(attempts));
         };
         let read = self.topic_reads.get(violation.ops.last()?)?;
@@ -408,10 +406,10 @@ impl<'a> Records<'a> {
             let attempt = attempts
                 .iter()
                 .find(|attempt| attempt.request.is_accepted())?;
-            Some(attempt.position)
+            Some(attempt.position())
         };
-        let is_overtaken = later.last()?.position < earlier.first()?.position
-            || later.first()?.position < appended(earlier)?;
+        let is_overtaken = later.last()?.position() < earlier.first()?.position()
+            || later.first()?.position() < appended(earlier)?;
         is_overtaken.then_some(CauseKind::SentOutOfOrder)
     }
 }

@@ -2,20 +2,20 @@
 
 use plimsoll_checkers_core::cause::Component::Client;
 use plimsoll_checkers_core::finding::Finding;
-use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog};
+use plimsoll_checkers_core::history::request_log::{Api, Request};
 use plimsoll_checkers_core::history::{History, Op};
+use plimsoll_checkers_core::timeline::{Requests, SentRequest};
 
-use super::entry::{Entry, entries};
 use super::inference::Inference;
 use crate::events::{last_polled_offset, polled_records};
 use crate::time::Period;
 
 const EVIDENCE: &str = "The client fetched records again that it had already returned. Since it fetched the last of them, no broker had sent it an error or an offset for the partition.";
 
-/// Looks for the Fetch request that repeated delivered records. `request_log` must have no gaps.
+/// Looks for the Fetch request that repeated delivered records. `requests` must have no gaps.
 pub(super) fn unprompted(
     history: &History,
-    request_log: &RequestLog,
+    requests: &Requests,
     violation: &Finding,
 ) -> Option<Inference> {
     let key = violation.key.as_str();
@@ -26,7 +26,8 @@ pub(super) fn unprompted(
     }
     let &(target, _) = polled_records(poll, key).first()?;
     let delivery = last_delivery(history, key, poll)?;
-    let own: Vec<Entry<'_>> = entries(request_log)
+    let own: Vec<&SentRequest> = requests
+        .iter()
         .filter(|request| {
             request.is_from(poll) && (request.partition.is_none() || request.is_about(key))
         })
@@ -39,10 +40,13 @@ pub(super) fn unprompted(
     let source =
         fetches_until(delivery.time_ns).rfind(|fetch| has_returned(fetch, delivery.offset))?;
     let repeat = fetches_until(poll.time).rfind(|fetch| fetch.fields.offset == Some(target))?;
-    let is_prompt = |request: &Entry<'_>| {
+    let is_prompt = |request: &SentRequest| {
         has_arrived_in(request, source.sent_ns..=repeat.sent_ns) && can_move(request)
     };
-    if target > delivery.offset || source.position >= repeat.position || own.iter().any(is_prompt) {
+    if target > delivery.offset
+        || source.position >= repeat.position
+        || own.iter().copied().any(is_prompt)
+    {
         return None;
     }
     Some(Inference {

@@ -6,15 +6,14 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::history::request_log::Request;
-
-use super::entry::Entry;
+use plimsoll_checkers_core::timeline::SentRequest;
 
 /// The number of batches that a broker remembers for each producer and partition.
 const REMEMBERED_BATCHES: usize = 5;
 
 /// Returns whether the broker appended the batch of `retry` and then at least [`REMEMBERED_BATCHES`] later
 /// ones, so that it no longer recognizes the retry as a duplicate.
-pub(super) fn is_forgotten(retry: &Request, batches: &[Entry<'_>]) -> bool {
+pub(super) fn is_forgotten(retry: &Request, batches: &[&SentRequest]) -> bool {
     let appended = batches
         .iter()
         .filter(|batch| batch.is_accepted() && batch.sent_ns < retry.sent_ns);
@@ -25,18 +24,21 @@ pub(super) fn is_forgotten(retry: &Request, batches: &[Entry<'_>]) -> bool {
 
 /// Returns the first of `batches` that the broker accepted, if it has a later sequence number than `batch`.
 /// A broker accepts any first sequence number from a producer that it does not know.
-pub(super) fn overtaker<'a>(batch: &Request, batches: &[Entry<'a>]) -> Option<Entry<'a>> {
+pub(super) fn overtaker<'a>(
+    batch: &Request,
+    batches: &[&'a SentRequest],
+) -> Option<&'a SentRequest> {
     let first = batches.iter().find(|other| other.is_accepted())?;
     (first.fields.sequence > batch.fields.sequence).then_some(*first)
 }
 
 /// Returns whether the broker rejected the retry of one of `batches` because of its [`overtaker`].
-pub(super) fn is_first_overtaken(batches: &[Entry<'_>]) -> bool {
-    let is_rejected_retry = |batch: &Entry<'_>| {
+pub(super) fn is_first_overtaken(batches: &[&SentRequest]) -> bool {
+    let is_rejected_retry = |batch: &SentRequest| {
         batch.is_out_of_order()
             && overtaker(batch, batches).is_some_and(|later| later.sent_ns < batch.sent_ns)
     };
-    let Some(position) = batches.iter().position(is_rejected_retry) else {
+    let Some(position) = batches.iter().copied().position(is_rejected_retry) else {
         return false;
     };
     // After more batches, the broker could have appended the earlier one without a response, and forgotten it.

@@ -5,16 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::{
-    InstanceExit, InstanceStart, ProducerFailed, ScenarioIncomplete, Stall, StepDone,
+    ProducerFailed, ScenarioIncomplete, Stall, StepDone,
 };
-use plimsoll_checkers_core::history::member::{CLOSE, CONNECT};
+use plimsoll_checkers_core::history::member::CLOSE;
 use plimsoll_checkers_core::history::pipeline::CommittedOffsets;
-use plimsoll_checkers_core::history::request_log::{Request, RequestLog};
 use plimsoll_checkers_core::history::txn::{EMPTY_TXN, TXN, is_planned_abort};
-use plimsoll_checkers_core::history::{History, Observation, Op, OpType, Outcome, error_code};
+use plimsoll_checkers_core::history::{
+    History, Moment, Observation, Op, OpType, Operation, Outcome, error_code,
+};
+use plimsoll_checkers_core::timeline::{Requests, Timeline};
 
-use crate::events::{POLL, at, member, patience_ns, polled_count, polled_records};
-use crate::giving_up::requests_of;
+use crate::events::{POLL, at, member, polled_count, polled_records};
 use crate::time::ms_to_ns;
 
 /// The errors after which an idempotent or transactional producer may give up.
@@ -35,9 +36,9 @@ const FATAL_ERRORS: [i16; 13] = [
 ];
 
 /// Returns the wait for consumers that ended the scenario, if one did.
-pub(super) fn find(history: &History) -> Option<Finding> {
+pub(super) fn find(history: &History, timeline: &Timeline) -> Option<Finding> {
     let (end, reason) = ended_by(history, Stall::Consumers)?;
-    if is_due_to_delays(history, end) || is_due_to_planned_aborts(history, end) {
+    if is_due_to_delays(history, timeline, end) || is_due_to_planned_aborts(history, end) {
         return None;
     }
     let message = format!("The scenario gave up on the consumers: {reason}.");
@@ -59,13 +60,13 @@ fn wait_start_ns(history: &History, end: &Op) -> u64 {
 /// harness, that the rest is too short for a stall.
 ///
 /// Only the time before `end` counts, because the harness's own restart or drain can end a real stall.
-fn is_due_to_delays(history: &History, end: &Op) -> bool {
+fn is_due_to_delays(history: &History, timeline: &Timeline, end: &Op) -> bool {
     // An application reports neither connections nor polls.
-    if history.ok_operations(CONNECT).next().is_none() {
+    if timeline.members.library().is_none() {
         return false;
     }
     let since_ns = wait_start_ns(history, end);
-    let delay_ns = delay_ns(history, since_ns, end);
+    let delay_ns = delay_ns(history, timeline, since_ns, end);
     let running_ns = end.time.saturating_sub(since_ns + delay_ns);
     let group = history.header().and_then(|header| header.group);
     let limit_ns = group.map(|group| ms_to_ns(group.assignment_limit_ms));
@@ -75,45 +76,65 @@ fn is_due_to_delays(history: &History, end: &Op) -> bool {
 
 /// Returns for how long, from `since_ns` to `end`, some running instance had yet to complete its
 /// first poll or a late one.
-fn delay_ns(history: &History, since_ns: u64, end: &Op) -> u64 {
-    let late_polls = late_polls(history, end);
+fn delay_ns(history: &History, timeline: &Timeline, since_ns: u64, end: &Op) -> u64 {
     let mut delayed = BTreeSet::new();
     let mut total_ns = 0;
     let mut previous_ns = since_ns;
-    for op in history.ops().iter().take_while(|op| op.index <= end.index) {
+    for (at, change) in delay_changes(history, timeline, end).range(..end.moment()) {
         if !delayed.is_empty() {
-            total_ns += op.time.saturating_sub(previous_ns);
+            total_ns += at.time_ns.saturating_sub(previous_ns);
         }
-        previous_ns = previous_ns.max(op.time);
-        if let Some(start) = InstanceStart::from_op(op) {
-            delayed.insert(start.instance);
-        } else if let Some(exit) = InstanceExit::from_op(op) {
-            delayed.remove(&exit.instance);
-        } else if late_polls.contains(&op.index) {
-            delayed.extend(op.client.clone());
-        } else if op.f == POLL
-            && op.kind != OpType::Invoke
-            && let Some(client) = &op.client
-        {
-            delayed.remove(client);
-        }
+        previous_ns = previous_ns.max(at.time_ns);
+        match *change {
+            Delay::Begins(instance) => delayed.insert(instance),
+            Delay::Ends(instance) => delayed.remove(instance),
+        };
+    }
+    if !delayed.is_empty() {
+        total_ns += end.time.saturating_sub(previous_ns);
     }
     total_ns
 }
 
-/// Returns the invocations of the polls that returned records before `end`, but so late that their
-/// member could be evicted. A busy harness takes that long to read megabytes from an adapter.
-fn late_polls(history: &History, end: &Op) -> BTreeSet<u64> {
-    let Some(patience_ns) = patience_ns(history) else {
-        return BTreeSet::new();
+/// The start or the end of a time in which the harness, and not a library, holds up the named instance.
+enum Delay<'a> {
+    Begins(&'a str),
+    Ends(&'a str),
+}
+
+/// Returns the events with which the delays of instances begin and end.
+fn delay_changes<'a>(
+    history: &'a History,
+    timeline: &'a Timeline,
+    end: &Op,
+) -> BTreeMap<Moment, Delay<'a>> {
+    let mut changes = BTreeMap::new();
+    for process in timeline.instances.processes() {
+        changes.insert(process.start, Delay::Begins(&process.instance));
+    }
+    for exit in timeline.instances.exits() {
+        changes.insert(exit.at, Delay::Ends(&exit.instance));
+    }
+    for poll in history.operations().filter(|call| call.f() == POLL) {
+        if is_late(&poll, timeline, end) {
+            let instance = member(poll.invocation);
+            changes.insert(poll.invocation.moment(), Delay::Begins(instance));
+        }
+        if let Some(completion) = poll.completion {
+            changes.insert(completion.moment(), Delay::Ends(member(completion)));
+        }
+    }
+    changes
+}
+
+/// Returns whether `poll` returned records before `end`, but so late that its member could be evicted. A
+/// busy harness takes that long to read megabytes from an adapter.
+fn is_late(poll: &Operation<'_>, timeline: &Timeline, end: &Op) -> bool {
+    let Some(patience_ns) = timeline.members.patience_ns() else {
+        return false;
     };
     let has_delivered = |op: &Op| op.index < end.index && polled_count(op) > 0;
-    let polls = history.ok_operations(POLL);
-    polls
-        .filter(|poll| poll.latency_ns() > Some(patience_ns))
-        .filter(|poll| poll.completion.is_some_and(has_delivered))
-        .map(|poll| poll.invocation.index)
-        .collect()
+    poll.latency_ns() > Some(patience_ns) && poll.acknowledgment().is_some_and(has_delivered)
 }
 
 /// Returns whether every partition without a new commit was delivered, and the workload itself
@@ -193,16 +214,16 @@ pub(super) fn find_producer(history: &History) -> Option<Finding> {
     ))
 }
 
-/// Returns a producer's fatal error, if `request_log` proves that no response to it justifies that.
+/// Returns a producer's fatal error, if the `requests` prove that no response to it justifies that.
 ///
 /// This covers the runs in which a fault of a node, or an exhausted limit, leaves `needless-fatal-error` open.
-pub(super) fn find_fatal_error(history: &History, request_log: &RequestLog) -> Option<Finding> {
+pub(super) fn find_fatal_error(history: &History, requests: &Requests) -> Option<Finding> {
     let (op, ProducerFailed { instance, error }) =
         history.observations::<ProducerFailed>().next()?;
-    let requests = requests_of(request_log, Some(&instance));
-    let requests = requests.filter(|request| request.sent_ns <= op.time);
-    let mut errors = requests.filter_map(Request::received_error);
-    if request_log.has_gaps || errors.any(|code| FATAL_ERRORS.contains(&code)) {
+    let own = requests.possibly_from(Some(&instance));
+    let earlier = own.filter(|request| request.sent_ns <= op.time);
+    let mut errors = earlier.filter_map(|request| request.received_error());
+    if !requests.is_complete() || errors.any(|code| FATAL_ERRORS.contains(&code)) {
         return None;
     }
     let message = format!("Producer instance \"{instance}\" gave up: {error}.");

@@ -10,7 +10,7 @@ use plimsoll_checkers_core::history::member::{
     COMMIT, CONNECT, CommitMode, GroupSettings, RebalanceProtocol, commit_value,
 };
 use plimsoll_checkers_core::history::pipeline::{CommittedOffsets, GroupMember, GroupState};
-use plimsoll_checkers_core::history::request_log::{Api, Fields, Request, Response};
+use plimsoll_checkers_core::history::request_log::{Api, Fields, Request, RequestLog, Response};
 use plimsoll_checkers_core::history::txn::{EMPTY_TXN, TXN, mark_planned_abort};
 use plimsoll_checkers_core::history::{Observation, Op, OpType, Process, SendMop, Value};
 use serde_json::json;
@@ -175,6 +175,18 @@ impl Run {
         History::new(Some(header), self.ops.clone()).unwrap()
     }
 
+    /// Indexes the history together with its request log.
+    fn timeline(&self) -> Timeline {
+        let history = self.history();
+        let log = Op {
+            index: self.ops.len() as u64,
+            time: self.now_ns,
+            ..self.request_log.to_op()
+        };
+        let ops = [history.ops(), &[log]].concat();
+        Timeline::new(&History::new(history.header().cloned(), ops).unwrap())
+    }
+
     /// Makes `violation` cite every event.
     fn cite(&self, violation: Finding) -> Finding {
         let ops = self.ops.iter().map(|op| op.index).collect();
@@ -183,7 +195,7 @@ impl Run {
 
     fn cause(&self, anomaly: Anomaly, values: &[i64]) -> (Component, Option<CauseKind>) {
         let (history, found) = (self.history(), self.cite(violation(anomaly, values, None)));
-        let cause = Analysis::new(&history, &self.request_log).cause_of(&found);
+        let cause = Analysis::new(&history, &self.timeline()).cause_of(&found);
         (cause.component, cause.kind.known())
     }
 }
@@ -232,7 +244,7 @@ fn a_loss_behind_an_accepted_first_batch_is_explained_as_an_implicit_acknowledgm
             .acked(2, 0);
         let history = run.history();
         let found = run.cite(violation(Anomaly::LostWrite, &[2], None));
-        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        let cause = Analysis::new(&history, &run.timeline()).cause_of(&found);
         assert_eq!(
             (cause.component, cause.kind),
             (Client, CauseKind::NeverAcknowledged)
@@ -256,7 +268,7 @@ fn a_new_epoch_is_due_to_the_client_if_a_failed_batch_explains_every_sequence_er
             .produce(2, 1, Some(next_code));
         let history = run.history();
         let found = violation(Anomaly::Duplicate, &[1], Some(kind));
-        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        let cause = Analysis::new(&history, &run.timeline()).cause_of(&found);
         assert_eq!((cause.component, cause.kind), (component, kind));
     }
 }
@@ -400,7 +412,7 @@ fn a_late_commit_explains_a_missing_record_only_if_the_producer_gave_up_before_i
             Some(CauseKind::MissingFromLog),
         );
         let history = run.history();
-        let found = Analysis::new(&history, &run.request_log).cause_of(&run.cite(torn));
+        let found = Analysis::new(&history, &run.timeline()).cause_of(&run.cite(torn));
         assert_eq!(found.kind.known() == Some(CauseKind::LateEndTxn), is_late);
         assert_eq!(found.evidence.contains("never asked to commit"), is_late);
     }
@@ -427,7 +439,7 @@ fn brokers_tore_a_transaction_if_they_acknowledged_its_abort_after_its_last_writ
             Some(CauseKind::MissingFromLog),
         );
         let history = run.history();
-        let found = Analysis::new(&history, &run.request_log).cause_of(&run.cite(torn));
+        let found = Analysis::new(&history, &run.timeline()).cause_of(&run.cite(torn));
         assert_eq!(found.component == Broker, is_broker);
         assert_eq!(found.kind == CauseKind::WrongMarker, is_broker);
     }
@@ -442,7 +454,7 @@ fn an_unanswered_write_of_another_record_can_have_joined_the_next_transaction() 
         run.report(TXN, 1, OpType::Fail, None);
         let torn = violation(Anomaly::TornTransaction, &[1], Some(state));
         let history = run.history();
-        let found = Analysis::new(&history, &run.request_log).cause_of(&run.cite(torn));
+        let found = Analysis::new(&history, &run.timeline()).cause_of(&run.cite(torn));
         assert_eq!(found.kind, CauseKind::WriteAfterEnd);
     }
 }
@@ -509,7 +521,8 @@ fn the_late_retry_of_a_commit_is_the_cause_of_a_rollback_and_of_a_rewind() {
         run.request(Api::OffsetCommit, first, Some(first_code));
         run.commit(8, 1).commit(4, 1).read(&[(4, 5)]);
         let history = run.history();
-        let analysis = Analysis::new(&history, &run.request_log);
+        let timeline = run.timeline();
+        let analysis = Analysis::new(&history, &timeline);
         for (anomaly, kind) in [
             (Anomaly::CommitRegression, None),
             (Anomaly::PositionRewind, Some(CauseKind::AfterAssignment)),
@@ -553,7 +566,7 @@ fn a_redelivery_is_explained_by_a_commit_that_follows_the_leave() {
         }
         let mut found = run.cite(violation(Anomaly::Redelivery, &[], Some(unexplained)));
         found.cause.component = Client;
-        let cause = Analysis::new(&run.history(), &run.request_log).cause_of(&found);
+        let cause = Analysis::new(&run.history(), &run.timeline()).cause_of(&found);
         assert_eq!(
             (cause.component, cause.kind.known()),
             (Client, Some(expected))
@@ -566,7 +579,8 @@ fn the_commits_of_a_rollback_are_examined_although_it_has_a_cause() {
     let mut run = Run::default();
     run.commit(8, 1).commit(4, 1);
     let history = run.history();
-    let analysis = Analysis::new(&history, &run.request_log);
+    let timeline = run.timeline();
+    let analysis = Analysis::new(&history, &timeline);
     for cause_kind in [CauseKind::UnfencedCommit, CauseKind::StaleCommit] {
         let found = run.cite(violation(Anomaly::CommitRegression, &[], Some(cause_kind)));
         let inference = analysis.infer(&found);
@@ -615,7 +629,7 @@ fn an_application_that_reads_its_committed_offsets_neither_hides_nor_fakes_a_fai
         let history = run.read(&[]).history();
         let last_call = Some(CauseKind::AfterPause);
         let found = run.cite(violation(Anomaly::StuckPartition, &[], last_call));
-        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        let cause = Analysis::new(&history, &run.timeline()).cause_of(&found);
         assert_eq!(cause.kind.known(), Some(cause_kind));
     }
 }
@@ -632,7 +646,12 @@ fn a_stalled_group_has_the_cause_of_a_stuck_partition_after_a_failed_offset_fetc
             .request(next, Fields::default(), Some(0))
             .time_out(Stall::Consumers);
         let history = run.history();
-        let found = stalls(&history, Some(&Analysis::new(&history, &run.request_log)));
+        let timeline = run.timeline();
+        let found = stalls(
+            &history,
+            &timeline,
+            Some(&Analysis::new(&history, &timeline)),
+        );
         assert_eq!(found[0].cause.kind.known(), expected);
     }
 }
@@ -656,7 +675,12 @@ fn a_member_that_has_ended_need_not_repeat_its_offset_fetch() {
             run.observe(&exit);
         }
         let history = run.time_out(Stall::Consumers).history();
-        let found = stalls(&history, Some(&Analysis::new(&history, &run.request_log)));
+        let timeline = run.timeline();
+        let found = stalls(
+            &history,
+            &timeline,
+            Some(&Analysis::new(&history, &timeline)),
+        );
         let is_blamed = found[0].cause.kind == CauseKind::OffsetFetchError;
         assert_eq!(is_blamed, is_restarted);
     }
@@ -674,7 +698,7 @@ fn a_stall_keeps_its_cause_unless_a_fetch_response_explains_it() {
             &[],
             Some(CauseKind::AfterPause),
         ));
-        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        let cause = Analysis::new(&history, &run.timeline()).cause_of(&found);
         assert_eq!(cause.kind.known(), Some(cause_kind));
     }
 }
@@ -784,7 +808,7 @@ fn an_assignee_stopped_refreshing_only_if_it_still_sends_other_requests() {
         }
         let history = run.read(&[]).history();
         let found = run.cite(violation(Anomaly::UnownedPartition, &[], Some(known)));
-        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        let cause = Analysis::new(&history, &run.timeline()).cause_of(&found);
         assert_eq!(cause.kind.known(), Some(expected));
     }
 }
@@ -822,7 +846,7 @@ fn a_rewind_is_due_to_the_client_only_if_it_fetched_backward_without_a_reason() 
         let history = run.fetch(fetched, 7).read(&[(0, 1)]).history();
         let cause_kind = Some(CauseKind::AfterPause);
         let found = run.cite(violation(Anomaly::PositionRewind, &[], cause_kind));
-        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        let cause = Analysis::new(&history, &run.timeline()).cause_of(&found);
         let expected_kind = match api {
             Api::ListOffsets => Some(CauseKind::StaleLookup),
             _ => cause_kind,
@@ -883,7 +907,7 @@ fn a_repeated_lookup_explains_any_jump_except_at_the_start_of_an_assignment() {
         lookup.received.as_mut().unwrap().fields.offset = Some(5);
         let history = run.fetch(5, 7).read(&[(5, 1)]).history();
         let found = run.cite(violation(anomaly, &[], Some(last_call)));
-        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        let cause = Analysis::new(&history, &run.timeline()).cause_of(&found);
         assert_eq!(cause.kind, expected, "{anomaly} {before:?}");
     }
 }
@@ -905,7 +929,7 @@ fn a_jump_after_a_seek_is_due_to_a_failed_lookup_only_if_that_was_not_repeated()
         let history = run.fetch(5, 7).read(&[(5, 1)]).history();
         let last_call = Some(CauseKind::AfterSeek);
         let found = run.cite(violation(Anomaly::PositionRewind, &[], last_call));
-        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        let cause = Analysis::new(&history, &run.timeline()).cause_of(&found);
         assert_eq!(cause.kind, expected, "{codes:?}");
     }
 }
@@ -932,7 +956,7 @@ fn a_stale_seek_is_a_stale_lookup_only_if_a_later_lookup_returned_the_offset() {
             ..run.cite(violation(Anomaly::PositionRewind, &[], None))
         };
         let history = run.history();
-        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        let cause = Analysis::new(&history, &run.timeline()).cause_of(&found);
         assert_eq!(cause.component, Client);
         assert_eq!(cause.kind.known(), Some(cause_kind));
     }
@@ -952,7 +976,7 @@ fn stalled_consumers_are_explained_unless_they_were_fenced() {
         let history = Run::default().time_out(stalled).history();
         let mut verdict = Verdict::new(());
         verdict.counts.insert(count, 1);
-        let found = explain(&verdict, &history, None);
+        let found = explain(&verdict, &history, &Timeline::new(&history));
         let names = Vec::from_iter(found.iter().map(|example| example.violation.anomaly));
         assert_eq!(names, expected);
     }
@@ -981,7 +1005,10 @@ fn time_before_the_first_poll_of_an_instance_is_no_evidence_of_a_stall() {
         run.time_out(Stall::Consumers)
             .observe(&start)
             .read(&[(0, 1)]);
-        assert_eq!(stall::find(&run.history()).is_some(), is_stall);
+        assert_eq!(
+            stall::find(&run.history(), &run.timeline()).is_some(),
+            is_stall
+        );
     }
 }
 
@@ -998,9 +1025,13 @@ fn members_without_a_limit_stall_only_if_they_ran_for_most_of_the_wait() {
         run.event(OpType::Ok, CONNECT, Value::None);
         run.read(&[]).now_ns += running_ns;
         run.time_out(Stall::Consumers);
-        let header = serde_json::from_value(json!({"plimsoll": 1})).unwrap();
+        let header = json!({"plimsoll": 1, "txn": {"timeout_ms": 5000}});
+        let header = serde_json::from_value(header).unwrap();
         let history = History::new(Some(header), run.ops).unwrap();
-        assert_eq!(stall::find(&history).is_some(), is_stall);
+        assert_eq!(
+            stall::find(&history, &Timeline::new(&history)).is_some(),
+            is_stall
+        );
     }
 }
 
@@ -1027,7 +1058,10 @@ fn only_a_poll_that_is_late_with_its_records_explains_a_stall() {
         if ends_in_time {
             run.time_out(Stall::Consumers);
         }
-        assert_eq!(stall::find(&run.history()).is_some(), is_stall);
+        assert_eq!(
+            stall::find(&run.history(), &run.timeline()).is_some(),
+            is_stall
+        );
     }
 }
 
@@ -1057,7 +1091,7 @@ fn is_stall_after_aborts(stalled: &[&str], planned: &[bool], silence_ns: u64) ->
     }
     run.now_ns += silence_ns;
     run.observe(&offsets(1)).time_out(Stall::Consumers);
-    stall::find(&run.history()).is_some()
+    stall::find(&run.history(), &run.timeline()).is_some()
 }
 
 #[test]
@@ -1091,7 +1125,7 @@ fn a_fatal_error_is_a_finding_only_if_no_response_justifies_it() {
             error: "broken".to_owned(),
         });
         let history = run.time_out(Stall::Producer).history();
-        let found = stall::find_fatal_error(&history, &run.request_log);
+        let found = stall::find_fatal_error(&history, &run.timeline().requests);
         let found = found.map(|finding| (finding.cause.component, finding.cause.kind.known()));
         assert_eq!(found, expected, "{code}");
         assert!(scenario_stall(&history).is_none());
@@ -1114,7 +1148,7 @@ fn the_error_of_another_producer_does_not_justify_a_fatal_error() {
             instance: instance.to_owned(),
             error: "broken".to_owned(),
         });
-        let found = stall::find_fatal_error(&run.history(), &run.request_log);
+        let found = stall::find_fatal_error(&run.history(), &run.timeline().requests);
         assert_eq!(found.is_some(), is_finding, "{instance}");
     }
 }
@@ -1152,8 +1186,9 @@ fn a_producer_stalls_on_a_forgotten_batch_only_if_it_has_sent_five_past_it() {
             run.produce(6, 6, Some(0));
         }
         let history = run.time_out(Stall::Producer).history();
-        let analysis = Analysis::new(&history, &run.request_log);
-        let cause = &stalls(&history, Some(&analysis))[0].cause;
+        let timeline = run.timeline();
+        let analysis = Analysis::new(&history, &timeline);
+        let cause = &stalls(&history, &timeline, Some(&analysis))[0].cause;
         assert_eq!(cause.kind == CauseKind::ForgottenBatch, is_forgotten);
         assert_eq!(cause.component == Client, is_forgotten);
     }
@@ -1175,10 +1210,11 @@ fn an_overtaken_first_batch_is_the_cause_of_a_stall_and_of_a_duplicate() {
         }
         run.produce(1, 0, Some(OUT_OF_ORDER));
         let history = run.time_out(Stall::Producer).history();
-        let analysis = Analysis::new(&history, &run.request_log);
+        let timeline = run.timeline();
+        let analysis = Analysis::new(&history, &timeline);
         let kind = Some(CauseKind::NewEpochWithoutFailure);
         let duplicate = analysis.cause_of(&violation(Anomaly::Duplicate, &[2], kind));
-        let stall = &stalls(&history, Some(&analysis))[0].cause;
+        let stall = &stalls(&history, &timeline, Some(&analysis))[0].cause;
         for cause in [&duplicate, stall] {
             assert_eq!(cause.kind == CauseKind::OvertakenFirstBatch, is_overtaken);
         }
@@ -1228,8 +1264,12 @@ fn a_stall_has_no_cause_if_its_last_retry_may_be_missing_from_the_request_log() 
         (true, CauseKind::Unknown),
     ] {
         run.request_log.has_gaps = has_gaps;
-        let analysis = Analysis::new(&history, &run.request_log);
-        assert_eq!(stalls(&history, Some(&analysis))[0].cause.kind, expected);
+        let timeline = run.timeline();
+        let analysis = Analysis::new(&history, &timeline);
+        assert_eq!(
+            stalls(&history, &timeline, Some(&analysis))[0].cause.kind,
+            expected
+        );
     }
 }
 
@@ -1263,7 +1303,8 @@ fn a_stall_is_due_to_failed_transactions_only_if_none_committed_during_the_wait(
             run.report(TXN, value, OpType::Invoke, None)
                 .report(TXN, value, result, None);
         }
-        let found = stall::find(&run.time_out(Stall::Consumers).history()).unwrap();
+        run.time_out(Stall::Consumers);
+        let found = stall::find(&run.history(), &run.timeline()).unwrap();
         assert_eq!(found.cause.kind.known(), expected);
     }
 }
@@ -1291,7 +1332,7 @@ fn a_lost_commit_is_due_to_the_client_only_if_no_request_can_have_made_it() {
                 ops: vec![1, 3],
                 ..violation(anomaly, &[], None)
             };
-            let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+            let cause = Analysis::new(&history, &run.timeline()).cause_of(&found);
             assert_eq!((cause.component, cause.kind.known()), expected);
         }
     }
@@ -1318,7 +1359,7 @@ fn an_eviction_is_explained_only_by_a_leave_or_by_silence_after_a_heartbeat_or_s
             ops: vec![2, 1, 3],
             ..violation(Anomaly::SpuriousEviction, &[], None)
         };
-        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        let cause = Analysis::new(&history, &run.timeline()).cause_of(&found);
         assert_eq!(cause.kind.known(), cause_kind);
     }
 }

@@ -2,11 +2,11 @@
 
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog};
+use plimsoll_checkers_core::history::request_log::{Api, Request};
 use plimsoll_checkers_core::history::txn::{EMPTY_TXN, TXN};
 use plimsoll_checkers_core::history::{History, Op, Operation};
+use plimsoll_checkers_core::timeline::{Requests, SentRequest};
 
-use super::entry::Entry;
 use super::inference::Inference;
 use crate::events::member;
 
@@ -25,23 +25,23 @@ const IGNORED_ABORT: &str = "The producer never asked to commit this transaction
 /// The requests of one transaction.
 struct Span<'a> {
     /// From its start until that of the member's next one, because an abort follows its completion.
-    own: Vec<Entry<'a>>,
+    own: Vec<&'a SentRequest>,
     /// The EndTxn requests that got no response, since the member's previous transaction with records began.
-    abandoned: Vec<Entry<'a>>,
+    abandoned: Vec<&'a SentRequest>,
     completed_ns: u64,
 }
 
 /// The transactions of a run, in invocation order.
 pub(super) struct Transactions<'a> {
     all: Vec<Operation<'a>>,
-    request_log: &'a RequestLog,
+    requests: &'a Requests,
 }
 
 impl<'a> Transactions<'a> {
-    pub fn new(history: &'a History, request_log: &'a RequestLog) -> Self {
+    pub fn new(history: &'a History, requests: &'a Requests) -> Self {
         let is_transaction = |operation: &Operation<'_>| [TXN, EMPTY_TXN].contains(&operation.f());
         let all = history.operations().filter(is_transaction).collect();
-        Self { all, request_log }
+        Self { all, requests }
     }
 
     /// Returns `None` unless `violation` is about a record of a transaction. A record that is not in the
@@ -54,12 +54,12 @@ impl<'a> Transactions<'a> {
         };
         let span = self.span(self.all.iter().position(has_record)?);
         let inference = if violation.cause.kind == CauseKind::MissingFromLog {
-            if self.request_log.has_gaps {
+            if !self.requests.is_complete() {
                 return None;
             }
             span.early_commit(value)
                 .or_else(|| span.partial_abort(value))?
-        } else if self.request_log.has_gaps {
+        } else if !self.requests.is_complete() {
             Inference::default()
         } else {
             span.infer(violation, value).unwrap_or_default()
@@ -104,12 +104,10 @@ impl<'a> Transactions<'a> {
         }
     }
 
-    fn sent(&self, member: &str, from_ns: u64, to_ns: u64) -> Vec<Entry<'a>> {
-        let all = &self.request_log.requests;
-        let first = all.partition_point(|request| request.sent_ns < from_ns);
-        (first..)
-            .zip(&all[first..])
-            .map(|(position, request)| Entry { position, request })
+    fn sent(&self, member: &str, from_ns: u64, to_ns: u64) -> Vec<&'a SentRequest> {
+        self.requests
+            .sent_since(from_ns)
+            .iter()
             .take_while(|request| request.sent_ns < to_ns)
             .filter(|request| request.client == member && TRANSACTIONAL.contains(&request.api))
             .collect()
@@ -117,8 +115,11 @@ impl<'a> Transactions<'a> {
 }
 
 impl<'a> Span<'a> {
-    fn requests(&self, api: Api) -> impl Iterator<Item = &Entry<'a>> {
-        self.own.iter().filter(move |request| request.api == api)
+    fn requests(&self, api: Api) -> impl Iterator<Item = &'a SentRequest> {
+        self.own
+            .iter()
+            .copied()
+            .filter(move |request| request.api == api)
     }
 
     /// Explains a `violation` about the record `value`, which is in the log.
@@ -202,18 +203,18 @@ impl<'a> Span<'a> {
     fn wrong_end(&self) -> Option<Inference> {
         let has_asked_for = |end: End| {
             self.requests(Api::EndTxn)
-                .any(|request| request.may_be_applied() && end.is_asked_by(request))
+                .any(|request| request.may_be_accepted() && end.is_asked_by(request))
         };
         // A producer may abort after a rejected commit, but never commit after a rejected abort.
         let has_committed_after_abort = self
             .requests(Api::EndTxn)
             .skip_while(|request| !End::Abort.is_asked_by(request))
-            .any(|request| request.may_be_applied() && End::Commit.is_asked_by(request));
+            .any(|request| request.may_be_accepted() && End::Commit.is_asked_by(request));
         let has_asked_for_both = has_asked_for(End::Commit) && has_asked_for(End::Abort);
         let is_late = |end: End| self.has_abandoned(end) && !has_asked_for(end);
         let was_reinitialized = self
             .requests(Api::InitProducerId)
-            .any(|request| request.may_be_applied() && request.sent_ns < self.completed_ns);
+            .any(|request| request.may_be_accepted() && request.sent_ns < self.completed_ns);
         let kind = if was_reinitialized {
             CauseKind::Reinitialized
         } else if has_asked_for_both || has_committed_after_abort {

@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::guarantees::Delivery;
 use plimsoll_checkers_core::history::Outcome;
-use plimsoll_checkers_core::history::member::CONNECT;
 use plimsoll_checkers_core::history::txn::{EMPTY_TXN, NO_INPUT, input_id};
 
 use crate::end_to_end::{self, Expectation};
@@ -75,10 +74,8 @@ fn add_dropped<'h>(facts: &Facts<'h>, output: &mut FinalRead<'h>) {
 
 /// Returns whether the library listed its features, and group fencing is not among them.
 fn lacks_group_fencing(facts: &Facts<'_>) -> bool {
-    let Some(connect) = facts.history.ok_operations(CONNECT).next() else {
-        return false;
-    };
-    let connected = connect.output();
-    let features = connected["supports"].as_array();
-    features.is_some_and(|features| features.iter().all(|name| name != "group_fencing"))
+    facts.timeline.members.library().is_some_and(|library| {
+        let features = &library.supports;
+        !features.is_empty() && features.iter().all(|name| name != "group_fencing")
+    })
 }

@@ -18,7 +18,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
     let is_output = |key: &str| !facts.info.is_input(key);
     for finding in check_transactions(
         facts.history,
-        &facts.timeline,
+        facts.timeline,
         &is_output,
         &last_offset,
         verdict,

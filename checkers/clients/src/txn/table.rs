@@ -193,6 +193,7 @@ mod tests {
     use plimsoll_checkers_core::history::History;
     use plimsoll_checkers_core::history::Outcome::{Fail, Info, Ok};
     use plimsoll_checkers_core::history::pipeline::Observation;
+    use plimsoll_checkers_core::timeline::Timeline;
     use plimsoll_checkers_core::verdict::Validity;
     use serde_json::json;
 
@@ -220,7 +221,8 @@ mod tests {
             .for_each(|replica| _ = run.push(replica.to_op()));
         let history = History::new(Some(run.header), run.ops).unwrap();
         let mut verdict = PipelineVerdict::new("txn");
-        check(&Facts::new(&history).unwrap(), &mut verdict).unwrap();
+        let timeline = Timeline::new(&history);
+        check(&Facts::new(&history, &timeline).unwrap(), &mut verdict).unwrap();
         let verdict = verdict.finish();
         (verdict.valid(), verdict.violations)
     }

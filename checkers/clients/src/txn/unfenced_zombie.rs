@@ -33,7 +33,7 @@ pub(super) fn check(
         "a transaction committed after a newer producer took over its transactional id",
     );
     for txn in transactions.all.iter().filter(|txn| txn.committed > 0) {
-        let Some(fence) = txn
+        let Some(&fence) = txn
             .records()
             .first()
             .and_then(|first| fences.get(&first.value))

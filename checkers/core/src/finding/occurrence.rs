@@ -11,7 +11,7 @@ use super::{Anomaly, Decision, Permitted, Recommendation};
 use crate::cause::{Cause, CauseKind, Component};
 use crate::guarantees::Scope;
 use crate::history::words::RecordValue;
-use crate::history::{History, Op, Operation};
+use crate::history::{History, Moment, Op, Operation};
 
 /// The maximum number of findings, and of lost records, in a verdict's JSON. All are counted.
 pub const LISTED_IN_JSON: usize = 5_000;
@@ -98,16 +98,16 @@ impl Finding {
     }
 
     /// Like [`Self::new`], for evidence that consists of single events, such as observations.
-    pub fn from_events<'h>(
+    pub fn from_events(
         anomaly: Anomaly,
         message: impl Into<String>,
-        events: impl IntoIterator<Item = &'h Op>,
+        events: impl IntoIterator<Item = impl Into<Moment>>,
     ) -> Self {
-        let mut events = Vec::from_iter(events);
-        events.dedup_by_key(|op| op.index);
+        let mut events: Vec<Moment> = events.into_iter().map(Into::into).collect();
+        events.dedup_by_key(|event| event.index);
         Self {
-            ops: events.iter().map(|op| op.index).collect(),
-            time_ns: events.last().map_or(0, |op| op.time),
+            ops: events.iter().map(|event| event.index).collect(),
+            time_ns: events.last().map_or(0, |event| event.time_ns),
             message: message.into(),
             ..Self::of(anomaly)
         }

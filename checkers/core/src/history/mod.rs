@@ -7,6 +7,7 @@
 //! - Indices strictly increase, and times never decrease.
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
 use self::request_log::RequestLog;
 
@@ -23,6 +24,7 @@ mod join;
 mod lines;
 pub mod member;
 pub mod mirror;
+mod moment;
 mod number;
 mod observation;
 mod op;
@@ -48,6 +50,7 @@ pub use header::{
     HeaderError, Model, Requirement, ScenarioSummary, Setup, TopicInfo, UnknownModel,
 };
 pub use lines::{Lines, MAX_LINE_BYTES};
+pub use moment::Moment;
 pub use observation::Observation;
 pub use op::{Attempt, Op, OpType, Outcome, key_of};
 pub(crate) use op::{FieldError, ParsedOp};
@@ -69,8 +72,8 @@ pub struct History {
     header: Option<Header>,
     ops: Vec<Op>,
     partner: Vec<u32>,
-    /// Parsed once, because it can be most of a history and has several readers.
-    request_log: Option<RequestLog>,
+    /// Parsed once and shared with each timeline, because it can be most of a history.
+    request_log: Option<Arc<RequestLog>>,
     /// The source line of each operation. Empty if the history was not parsed from a file.
     lines: Vec<u32>,
     clamped: Vec<ClampedTime>,
@@ -120,7 +123,7 @@ impl History {
         let paired = validate::pair(header.as_ref(), &ops);
         let mut history = Self {
             header,
-            request_log: RequestLog::read(&ops),
+            request_log: RequestLog::read(&ops).map(Arc::new),
             ops,
             partner: Vec::new(),
             lines,
@@ -155,7 +158,7 @@ impl History {
     /// Returns a copy with rewritten operations, which must keep their positions and pairing.
     pub fn with_ops(&self, ops: Vec<Op>) -> Self {
         Self {
-            request_log: RequestLog::read(&ops),
+            request_log: RequestLog::read(&ops).map(Arc::new),
             ops,
             header: self.header.clone(),
             partner: self.partner.clone(),
@@ -174,7 +177,7 @@ impl History {
         let ops = Vec::from_iter(selected.clone().map(|at| self.ops[at].clone()));
         Self {
             header: self.header.clone(),
-            request_log: RequestLog::read(&ops),
+            request_log: RequestLog::read(&ops).map(Arc::new),
             ops,
             partner: selected
                 .clone()
@@ -208,8 +211,9 @@ impl History {
     }
 
     /// Returns the request log. `None` means that no requests were recorded, and not that none were sent.
-    /// A run with a request log has at least one event, unless it was cut short.
-    pub fn request_log(&self) -> Option<&RequestLog> {
+    /// A run with a request log has at least one event, unless it was cut short. Checkers use the
+    /// [index](crate::timeline::Requests) of the log instead.
+    pub fn request_log(&self) -> Option<&Arc<RequestLog>> {
         self.request_log.as_ref()
     }
 

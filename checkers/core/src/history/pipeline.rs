@@ -10,11 +10,13 @@ use std::num::NonZeroU32;
 use serde::{Deserialize, Serialize};
 
 pub use super::Observation;
-use super::Outcome;
 pub use super::control_runs::{ControlRuns, Output, OutputsPerInput, RestingCommit, Shape, Sum};
+use super::error::OpError;
 pub use super::input_description::InputDescription;
 pub use super::join::Join;
+use super::observation::fields;
 pub use super::side_topic::{SideRole, is_streams_topic};
+use super::{Op, Outcome};
 use crate::guarantees::Delivery;
 
 /// Offsets by partition.
@@ -108,6 +110,11 @@ pub struct GroupState {
 }
 
 impl GroupState {
+    /// Returns whether it lists the member with this id.
+    pub fn has_member(&self, id: &str) -> bool {
+        self.members.iter().any(|member| member.id == id)
+    }
+
     /// Returns the member to which the partition `key` is assigned.
     pub fn holder(&self, key: &str) -> Option<&GroupMember> {
         let mut members = self.members.iter();
@@ -339,6 +346,22 @@ pub struct FollowerFetch {
     pub partition: String,
     /// The follower.
     pub node: String,
+}
+
+/// Rejects a malformed description of a group. The timeline would skip it, and so misreport who was a member.
+pub(super) fn validate(op: &Op) -> Result<(), OpError> {
+    let error = match (op.f.as_str(), fields(op)) {
+        (GroupState::NAME, Some(fields)) => GroupState::deserialize(fields).err(),
+        (Coordinator::NAME, Some(fields)) => Coordinator::deserialize(fields).err(),
+        _ => None,
+    };
+    match error {
+        Some(error) => Err(OpError::MalformedEvent {
+            f: op.f.clone(),
+            error,
+        }),
+        None => Ok(()),
+    }
 }
 
 super::observation::observations! {

@@ -4,7 +4,7 @@
 //! numbers, but no payloads. A history holds it in `request-log` events, each with the requests that
 //! have ended since the previous one, so the time of such an event says nothing about its requests.
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use serde::{Deserialize, Serialize};
 
@@ -77,6 +77,20 @@ pub enum Api {
     ApiVersions,
     FindCoordinator,
     Other,
+}
+
+impl Api {
+    /// Returns whether a consumer uses this API to enter its group, stay in it or leave it.
+    pub fn is_membership(self) -> bool {
+        matches!(
+            self,
+            Self::JoinGroup
+                | Self::SyncGroup
+                | Self::Heartbeat
+                | Self::ConsumerGroupHeartbeat
+                | Self::LeaveGroup
+        )
+    }
 }
 
 /// A request, or its part for one partition. Times are in nanoseconds since the start of the run.
@@ -242,10 +256,54 @@ impl Request {
         self.received.as_ref()?.error
     }
 
-    /// Returns whether the client got a response without an error.
+    /// Returns whether the client received a success as the response to this request.
+    /// `DUPLICATE_SEQUENCE_NUMBER` is one, because the broker says with it that it already has the batch.
     pub fn is_acknowledged(&self) -> bool {
-        let received = self.received.as_ref();
-        received.is_some_and(|response| response.error.is_none())
+        let error = self.received.as_ref().map(|response| response.error);
+        matches!(
+            error,
+            Some(None | Some(error_code::DUPLICATE_SEQUENCE_NUMBER))
+        )
+    }
+
+    /// Returns whether the client that recorded `op` sent this request.
+    pub fn is_from(&self, op: &Op) -> bool {
+        op.client.as_ref() == Some(&self.client)
+    }
+
+    /// Returns whether it was in flight at some time in `period_ns`.
+    pub fn overlaps(&self, period_ns: &RangeInclusive<u64>) -> bool {
+        self.sent_ns <= *period_ns.end() && *period_ns.start() <= self.ended_ns
+    }
+
+    /// Returns the generation of the group in a commit. Without one, the coordinator cannot fence it.
+    pub fn sent_generation(&self) -> Option<i32> {
+        self.fields.generation.filter(|generation| *generation >= 0)
+    }
+
+    /// Returns the generation or the member epoch (KIP-848) that the response gave its member.
+    pub fn received_generation(&self) -> Option<i32> {
+        let generation = self.received.as_ref()?.fields.generation;
+        generation.filter(|generation| *generation >= 0)
+    }
+
+    /// Returns whether it may have ended a transaction, or found that the coordinator had aborted it.
+    pub fn ends_transaction(&self) -> bool {
+        const ALREADY_ABORTED: [i16; 3] = [
+            error_code::INVALID_PRODUCER_EPOCH,
+            error_code::INVALID_TXN_STATE,
+            error_code::PRODUCER_FENCED,
+        ];
+
+        let error = self.response.as_ref().and_then(|response| response.error);
+        let is_too_late = error.is_some_and(|code| ALREADY_ABORTED.contains(&code));
+        self.api == Api::EndTxn && (self.outcome() != Outcome::Fail || is_too_late)
+    }
+
+    /// Returns whether it ended a transaction without committing it.
+    pub fn is_abort(&self) -> bool {
+        self.ends_transaction()
+            && (self.fields.is_commit == Some(false) || self.outcome() == Outcome::Fail)
     }
 
     /// Returns whether the client did not get the result that the broker gave.
@@ -321,6 +379,11 @@ impl Request {
     /// Returns whether the broker may have received it, but was not seen to respond.
     pub fn is_unanswered(&self) -> bool {
         self.is_forwarded && self.response.is_none()
+    }
+
+    /// Returns whether the broker accepted it, or may have without being seen to respond.
+    pub fn may_be_accepted(&self) -> bool {
+        self.is_accepted() || self.is_unanswered()
     }
 
     /// Returns whether it concerns the partition `key`.

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::error::OpError;
-use super::{Header, NONE, Op, OpType, Process, SendMop, Value, events, words};
+use super::{Header, NONE, Op, OpType, Process, SendMop, Value, events, pipeline, words};
 
 /// The position of an invalid event, and the reason.
 pub(super) type InvalidOp = (usize, OpError);
@@ -63,7 +63,7 @@ impl Pairing {
     fn step(&mut self, ops: &[Op], position: usize) -> Result<(), OpError> {
         let op = &ops[position];
         let Process::Client(process) = op.process else {
-            return events::validate(op);
+            return events::validate(op).and_then(|()| pipeline::validate(op));
         };
         if !self.is_custom {
             check_value(op)?;

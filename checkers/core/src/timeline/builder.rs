@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use super::faults::{FaultTracker, FaultWindow, Faults};
 use super::index::{Leaders, Timeline};
+use super::members::Members;
 use super::request_faults::backdate_request_faults;
+use super::requests::Requests;
 use super::terms::{MONITOR_LAG_NS, View};
 use crate::history::events::{
     LogEnd, MemberChange, Membership, NodePoll, NodeStart, Phase, PhaseStart, ReplicaPoll,
@@ -19,12 +21,18 @@ impl Timeline {
         for op in history.ops() {
             builder.observe(op);
         }
-        backdate_request_faults(&mut builder.faults.windows, history);
+        let timeline = &mut builder.timeline;
+        timeline.members = Members::new(history);
+        timeline.requests = Requests::new(history, &timeline.instances);
+        backdate_request_faults(&mut builder.faults.windows, &timeline.requests);
         builder.finish(history.header())
     }
 }
 
 /// A [`Timeline`] under construction. Its faults and leaders can be read at any time.
+///
+/// It reads only the events of the harness. [`Timeline::new`] adds the members and the requests, which no
+/// check of a long run needs.
 #[derive(Debug, Clone, Default)]
 pub struct TimelineBuilder {
     timeline: Timeline,
@@ -37,7 +45,7 @@ pub struct TimelineBuilder {
 }
 
 impl TimelineBuilder {
-    /// Returns a builder of a complete timeline.
+    /// Returns a builder that keeps all that it reads.
     pub fn new() -> Self {
         Self::default()
     }
@@ -71,9 +79,16 @@ impl TimelineBuilder {
             return false;
         }
         self.observe_topics(op);
+        if !self.is_bounded {
+            self.timeline.instances.observe(op);
+            self.timeline.group.observe(op);
+        }
         self.timeline.is_from_proxy |= LogEnd::is(op) || Unchecked::is(op);
         if let Some(start) = NodeStart::from_op(op) {
             self.end_terms_of(&start.node, op.time);
+            if !self.is_bounded {
+                self.timeline.nodes.observe_start(start.node, op.moment());
+            }
         } else if let Some(phase) = PhaseStart::from_op(op) {
             self.have_clients_stopped |= phase.name == Phase::Heal;
         } else if let Some(member) = Membership::from_op(op) {

@@ -3,12 +3,16 @@
 use std::collections::BTreeMap;
 
 use super::faults::Faults;
+use super::group::Group;
+use super::instances::Instances;
 use super::leadership::PartitionLeaders;
+use super::members::Members;
 use super::nodes::Nodes;
+use super::requests::Requests;
 use super::terms::Terms;
 use super::topics::Topics;
 
-/// The faults of a run, and the states that its cluster went through.
+/// The faults of a run, and the states that its cluster and its clients went through.
 #[derive(Debug, Clone, Default)]
 pub struct Timeline {
     /// The faults that were injected and verified.
@@ -19,6 +23,14 @@ pub struct Timeline {
     pub nodes: Nodes,
     /// The lifetime and the settings of each topic.
     pub topics: Topics,
+    /// When the processes of applications and test clients started and exited.
+    pub instances: Instances,
+    /// The consumer group, as its coordinator described it.
+    pub group: Group,
+    /// The consumer group, as its members reported it.
+    pub members: Members,
+    /// The requests that the proxy saw.
+    pub requests: Requests,
     /// Whether the clients are the user's own, and a proxy recorded their requests.
     pub is_from_proxy: bool,
     /// The terms of each partition, by its key.

@@ -1,10 +1,11 @@
-//! When each node responded to the monitor, and which replicas returned with a shorter log.
+//! When each node started and responded to the monitor, and which replicas returned with a shorter log.
 //!
 //! In a cluster that others administer, a shorter log is the only sign that a disk was replaced.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
 
+use crate::history::Moment;
 use crate::history::events::NodePoll;
 use crate::statistics::seconds;
 
@@ -15,6 +16,8 @@ pub struct Nodes {
     names: BTreeMap<i64, String>,
     /// The nodes that the monitor polled.
     polled: BTreeSet<String>,
+    /// When each node was started or restarted.
+    starts: BTreeMap<String, Vec<Moment>>,
     /// The times at which each node did not respond.
     down_ns: BTreeMap<String, Vec<u64>>,
     /// The times at which each node responded again.
@@ -67,6 +70,15 @@ impl Nodes {
         let mut returns = self.back_ns.get(node)?.iter().copied();
         let back_ns = returns.find(|back_ns| *back_ns >= down_ns)?;
         Some(back_ns.max(time_ns))
+    }
+
+    /// Iterates over the starts and restarts of `node`, in order of time.
+    pub fn starts(&self, node: &str) -> impl Iterator<Item = Moment> {
+        self.starts.get(node).into_iter().flatten().copied()
+    }
+
+    pub(super) fn observe_start(&mut self, node: String, moment: Moment) {
+        self.starts.entry(node).or_default().push(moment);
     }
 
     fn is_down(&self, node: &str) -> bool {

@@ -3,14 +3,14 @@
 //! Such a fault is recorded only after its first hit, so it would seem to follow an error that it caused.
 
 use super::faults::{FAULT_MARGIN_NS, FaultWindow};
-use crate::history::request_log::RequestLog;
-use crate::history::{FaultAction, History};
+use super::requests::Requests;
+use crate::history::FaultAction;
 
 /// Moves the start of each such fault to the first request that it hit. `windows` stay ordered by start.
-pub(super) fn backdate_request_faults(windows: &mut [FaultWindow], history: &History) {
-    let Some(RequestLog { requests, .. }) = history.request_log() else {
+pub(super) fn backdate_request_faults(windows: &mut [FaultWindow], requests: &Requests) {
+    if !requests.is_recorded() {
         return;
-    };
+    }
     let is_explained = |time_ns: u64| {
         let mut faults = windows.iter().filter(|fault| changes_responses(fault));
         faults.any(|fault| fault.contains(time_ns))
@@ -42,8 +42,8 @@ mod tests {
 
     use super::*;
     use crate::history::error_code::NOT_ENOUGH_REPLICAS;
-    use crate::history::request_log::{Request, Response};
-    use crate::history::{Observation, Op, OpType, Process};
+    use crate::history::request_log::{Request, RequestLog, Response};
+    use crate::history::{History, Observation, Op, OpType, Process};
     use crate::timeline::Timeline;
 
     const RECORDED_NS: u64 = 5 * FAULT_MARGIN_NS;

@@ -221,7 +221,7 @@ fn read(requests: LatestRequests) -> RequestLog {
         op.index = index;
     }
     let history = History::new(None, ops).unwrap();
-    history.request_log().unwrap().clone()
+    RequestLog::clone(history.request_log().unwrap())
 }
 
 /// A proxy with one armed fault.

@@ -132,7 +132,7 @@ impl FinishedRun {
         Ok(Self {
             summary: report.summary().clone(),
             verdict: serde_json::from_str(&report.json())?,
-            examples: report.verdict().explain(history),
+            examples: report.verdict().explain(history, timeline),
             dir: run.record.dir.path().to_owned(),
             headline: report.headline(),
             cause: report.cause(),

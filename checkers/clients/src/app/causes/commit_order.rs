@@ -4,10 +4,10 @@
 
 use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::history::FaultAction;
+use plimsoll_checkers_core::timeline::SentRequest;
 
 use super::context::Context;
 use crate::Input;
-use crate::requests::Request;
 
 /// Returns the cause of the loss of `input`, which the other rules take to be `kind`.
 pub(super) fn refine(context: &Context<'_>, input: &Input<'_>, kind: CauseKind) -> CauseKind {
@@ -35,11 +35,11 @@ pub(super) fn refine(context: &Context<'_>, input: &Input<'_>, kind: CauseKind) 
 }
 
 /// Returns whether the process of `commit` exited while a dependency left its requests unanswered.
-fn has_died_in_hang(context: &Context<'_>, commit: &Request) -> bool {
-    let Some(exit) = &context.requests.sender(commit).exit else {
+fn has_died_in_hang(context: &Context<'_>, commit: &SentRequest) -> bool {
+    let Some(exit) = context.requests.sender(commit).interruption() else {
         return false;
     };
-    let mut faults = context.faults(exit.time_ns..=exit.time_ns);
+    let mut faults = context.faults(exit.at.time_ns..=exit.at.time_ns);
     faults.any(|fault| {
         fault.description.does(FaultAction::HangDependency) && fault.from_ns <= commit.ended_ns
     })
@@ -47,7 +47,7 @@ fn has_died_in_hang(context: &Context<'_>, commit: &Request) -> bool {
 
 /// Returns whether the sink has the newest input that `commit` covers in the partition of `input`, and no
 /// other process can have written it. The request log does not show the writes to a sink.
-fn has_finished_newest(context: &Context<'_>, input: &Input<'_>, commit: &Request) -> bool {
+fn has_finished_newest(context: &Context<'_>, input: &Input<'_>, commit: &SentRequest) -> bool {
     let Some(end) = commit.committed(input.partition) else {
         return false;
     };

@@ -5,25 +5,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_checkers_core::cause::Practices;
 use plimsoll_checkers_core::history::request_log::Api;
 use plimsoll_checkers_core::history::{FaultEffect, Outcome};
-use plimsoll_checkers_core::timeline::FaultWindow;
+use plimsoll_checkers_core::timeline::{FaultWindow, InstanceProcessId, SentRequest};
 
 use super::skipped_commit;
 use crate::affected::{Affected, InputViolation};
 use crate::app::early_commits::EarlyCommits;
 use crate::app::misplaced_commit;
-use crate::requests::{Request, Requests, fetched_ids};
+use crate::input_requests::{InputRequests, fetched_ids};
 use crate::time::Period;
 use crate::{Facts, Input};
 
 pub(super) struct Context<'f> {
     pub facts: &'f Facts<'f>,
-    pub requests: &'f Requests,
+    pub requests: &'f InputRequests<'f>,
     /// What the application was seen to do in the whole run.
     pub practices: Practices,
     /// The ids of all lost inputs.
     pub lost: BTreeSet<i64>,
     /// By process, when it received the first lost input that was fetched only once.
-    pub first_loss_ns: BTreeMap<usize, u64>,
+    pub first_loss_ns: BTreeMap<InstanceProcessId, u64>,
     /// Whether inputs were lost, and the application was seen to commit beyond the end of a partition.
     pub commits_too_far: bool,
     /// Whether any input was fetched twice.
@@ -37,17 +37,17 @@ pub(super) struct Context<'f> {
     /// Whether it was seen to leave out the commit of a batch whose send had failed, and to go on.
     pub skips_commit_after_failure: bool,
     /// By process and then by key, when it first received the newest input that it finished.
-    newest_finished_ns: BTreeMap<usize, BTreeMap<i64, u64>>,
+    newest_finished_ns: BTreeMap<InstanceProcessId, BTreeMap<i64, u64>>,
     /// By process, the sends that the cluster or a fault did not let succeed.
-    failed_sends: BTreeMap<usize, Vec<&'f Request>>,
+    failed_sends: BTreeMap<InstanceProcessId, Vec<&'f SentRequest>>,
     /// The first fetch from each partition.
-    first_fetches: BTreeMap<&'f str, &'f Request>,
+    first_fetches: BTreeMap<&'f str, &'f SentRequest>,
 }
 
 impl<'f> Context<'f> {
     pub fn new(
         facts: &'f Facts<'f>,
-        requests: &'f Requests,
+        requests: &'f InputRequests<'f>,
         practices: Practices,
         early_commits: &EarlyCommits,
         violations: &[InputViolation],
@@ -77,13 +77,13 @@ impl<'f> Context<'f> {
         for id in facts.output_log.ids() {
             context.add_finished(id);
         }
-        for request in &requests.all {
+        for request in requests.all.iter() {
             context.add_request(request);
         }
         context
     }
 
-    fn add_request(&mut self, request: &'f Request) {
+    fn add_request(&mut self, request: &'f SentRequest) {
         if let Some(partition) = request.fetched() {
             self.first_fetches.entry(partition).or_insert(request);
         }
@@ -98,12 +98,12 @@ impl<'f> Context<'f> {
 
     /// Returns whether the cluster or a fault kept `send` from succeeding. A missing response does not show
     /// that, because a client also closes its connections by itself, as when it cancels its work.
-    fn has_failed(&self, send: &Request) -> bool {
+    fn has_failed(&self, send: &SentRequest) -> bool {
         let mut faults = self.faults(send.sent_ns..=send.ended_ns);
         let is_canceled = send.received.is_none()
             && send.outcome() == Outcome::Info
             && faults.all(|fault| fault.description.effect == FaultEffect::Other);
-        !send.is_acknowledged() && !is_canceled
+        !send.is_confirmed() && !is_canceled
     }
 
     /// Returns whether a broker was stopped in `period`. Sends can then fail unseen, because an attempt on
@@ -129,44 +129,52 @@ impl<'f> Context<'f> {
 
     /// Returns whether `process` finished an input that it received after `time_ns`, or was still
     /// running at the end. Either way, it was not cut short in the work that it had at that time.
-    pub fn has_lived_on(&self, process: usize, time_ns: u64) -> bool {
-        self.requests.processes[process].exit.is_none() || self.has_moved_on(process, time_ns)
+    pub fn has_lived_on(&self, process: InstanceProcessId, time_ns: u64) -> bool {
+        self.requests
+            .instances
+            .process(process)
+            .interruption()
+            .is_none()
+            || self.has_moved_on(process, time_ns)
     }
 
     /// Returns whether `process` finished an input that it received after `time_ns`.
-    pub fn has_moved_on(&self, process: usize, time_ns: u64) -> bool {
+    pub fn has_moved_on(&self, process: InstanceProcessId, time_ns: u64) -> bool {
         let by_key = self.newest_finished_ns.get(&process);
         by_key.is_some_and(|times_ns| times_ns.values().any(|newest_ns| *newest_ns > time_ns))
     }
 
     /// Like [`Self::has_lived_on`], but only inputs with the same key as `id` count, because the workers
     /// of a process can differ in speed.
-    pub fn has_lived_on_for_key(&self, process: usize, id: i64, time_ns: u64) -> bool {
+    pub fn has_lived_on_for_key(&self, process: InstanceProcessId, id: i64, time_ns: u64) -> bool {
         let by_key = self.newest_finished_ns.get(&process);
         let newest_ns = by_key.and_then(|times_ns| times_ns.get(&self.key(id)));
-        self.requests.processes[process].exit.is_none()
+        self.requests
+            .instances
+            .process(process)
+            .interruption()
+            .is_none()
             || newest_ns.is_some_and(|newest_ns| *newest_ns > time_ns)
     }
 
     /// Returns whether the process of `fetch` wrote an output for one of its inputs after `id`.
-    pub fn has_passed_over(&self, fetch: &Request, id: i64) -> bool {
+    pub fn has_passed_over(&self, fetch: &SentRequest, id: i64) -> bool {
         let later = fetched_ids(self.facts, fetch)
             .into_iter()
             .filter(|later_id| *later_id > id);
         let mut sends = later.flat_map(|later_id| self.requests.sends(later_id));
-        sends.any(|send| send.process == fetch.process && send.is_acknowledged())
+        sends.any(|send| send.process == fetch.process && send.is_confirmed())
     }
 
     /// Returns whether the last process that exited by itself had fetched no input.
     pub fn crashes_before_fetching(&self) -> bool {
-        let mut processes = self.requests.processes.iter();
-        let Some(last) = processes.rposition(|process| process.crash_ns().is_some()) else {
+        let mut processes = self.requests.instances.processes();
+        let Some(last) = processes.rfind(|process| process.crash_ns().is_some()) else {
             return false;
         };
+        let mut requests = self.requests.all.of_process(last.id);
         let has_fetched_input =
-            self.requests.all.iter().any(|request| {
-                request.process == last && !fetched_ids(self.facts, request).is_empty()
-            });
+            requests.any(|request| !fetched_ids(self.facts, request).is_empty());
         self.facts.is_consumed() && !has_fetched_input
     }
 
@@ -178,19 +186,28 @@ impl<'f> Context<'f> {
     /// Returns whether the partition of `input` had been read before the process of `request` last got it:
     /// by another process, or by that one before a fault made it join its group again. The runs without
     /// faults also have the joins of the startup, so those explain no difference from them.
-    pub fn has_taken_over(&self, request: &Request, input: &Input<'_>) -> bool {
+    pub fn has_taken_over(&self, request: &SentRequest, input: &Input<'_>) -> bool {
         let Some(first) = self.first_fetches.get(input.partition) else {
             return false;
         };
         let has_rejoined = |fault: &FaultWindow| {
             let since = first.ended_ns.max(fault.from_ns)..=request.sent_ns;
-            !since.is_empty() && self.requests.first_join(request.process, &since).is_some()
+            !since.is_empty()
+                && self
+                    .requests
+                    .all
+                    .first_join(request.process, &since)
+                    .is_some()
         };
         first.process != request.process || self.facts.faults().next().is_some_and(has_rejoined)
     }
 
     /// Iterates over the sends of `process` that failed in `period`.
-    pub fn failed_sends(&self, process: usize, period: Period) -> impl Iterator<Item = &Request> {
+    pub fn failed_sends(
+        &self,
+        process: InstanceProcessId,
+        period: Period,
+    ) -> impl Iterator<Item = &SentRequest> {
         let failed = self.failed_sends.get(&process).into_iter().flatten();
         failed
             .copied()
@@ -215,16 +232,19 @@ impl<'f> Context<'f> {
     ///
     /// The first fetch of a partition after a rebalance counts too: it can return before the application
     /// has resumed. Members of a KIP-848 group send no JoinGroup.
-    pub fn has_rebalance(&self, fetch: &Request, done_ns: u64) -> bool {
-        let (earlier, _) = self.requests.split_at(fetch.sent_ns);
+    pub fn has_rebalance(&self, fetch: &SentRequest, done_ns: u64) -> bool {
+        let earlier = self.requests.all.sent_before(fetch.sent_ns);
         let previous = earlier.iter().rfind(|request| {
             request.process == fetch.process && request.fetched() == fetch.fetched()
         });
-        let start_ns = self.requests.sender(fetch).start_ns;
+        let start_ns = self.requests.sender(fetch).start.time_ns;
         let period = previous.map_or(start_ns, |request| request.ended_ns)..=done_ns;
-        let mut changes = self.facts.group_states.iter();
-        changes.any(|change| period.contains(&change.op.time))
-            || self.requests.first_join(fetch.process, &period).is_some()
+        self.facts.timeline.group.has_changed_in(&period)
+            || self
+                .requests
+                .all
+                .first_join(fetch.process, &period)
+                .is_some()
     }
 }
 
@@ -238,7 +258,11 @@ fn lost_ids(violations: &[InputViolation]) -> BTreeSet<i64> {
     lost
 }
 
-fn is_move_without_fault(facts: &Facts<'_>, requests: &Requests, affected: &Affected) -> bool {
+fn is_move_without_fault(
+    facts: &Facts<'_>,
+    requests: &InputRequests<'_>,
+    affected: &Affected,
+) -> bool {
     let Affected::Moved { id, after } = *affected else {
         return false;
     };
@@ -257,7 +281,10 @@ fn is_move_without_fault(facts: &Facts<'_>, requests: &Requests, affected: &Affe
 }
 
 /// Computes [`Context::first_loss_ns`].
-fn first_losses_ns(requests: &Requests, lost: &BTreeSet<i64>) -> BTreeMap<usize, u64> {
+fn first_losses_ns(
+    requests: &InputRequests<'_>,
+    lost: &BTreeSet<i64>,
+) -> BTreeMap<InstanceProcessId, u64> {
     let mut by_process = BTreeMap::new();
     for id in lost {
         if let [fetch] = requests.fetches(*id)[..] {
@@ -269,7 +296,7 @@ fn first_losses_ns(requests: &Requests, lost: &BTreeSet<i64>) -> BTreeMap<usize,
 }
 
 /// Considers only the inputs that were both sent and committed, and returns false if there are none.
-fn is_each_commit_after_a_send(facts: &Facts<'_>, requests: &Requests) -> bool {
+fn is_each_commit_after_a_send(facts: &Facts<'_>, requests: &InputRequests<'_>) -> bool {
     let mut has_example = false;
     for input in &facts.inputs {
         if let Some(send) = requests.sends(input.id).first()

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::request_log::Reply;
+use plimsoll_checkers_core::timeline::{InstanceProcessId, SentRequest};
 
 use super::InputCause;
 use super::context::Context;
 use super::loss::{self, Holder};
 use crate::Input;
-use crate::requests::Request;
 
 /// An application that reads a topic besides its input may keep what it holds there, as in a changelog.
 fn may_restore_state(context: &Context<'_>) -> bool {
@@ -56,6 +56,7 @@ fn were_parts_separated(context: &Context<'_>, parts: &[&Input<'_>]) -> bool {
     let has_rejoined = !between.is_empty()
         && context
             .requests
+            .all
             .first_join(last.process, &between)
             .is_some();
     (first.process != last.process || has_rejoined) && last.sends.is_empty()
@@ -87,10 +88,10 @@ pub(super) fn without_ids(context: &Context<'_>, is_sum: bool) -> Option<InputCa
         let later = sends.after(fetch);
         let before_commit = &later[..later.partition_point(|send| send.sent_ns < commit_ns)];
         if !before_commit.is_empty() {
-            let is_done = |send: &&Request| {
+            let is_done = |send: &&SentRequest| {
                 send.fields.acks == Some(0)
                     || send
-                        .acknowledged_ns
+                        .confirmed_ns
                         .is_some_and(|time_ns| time_ns <= commit_ns)
             };
             has_unacknowledged |= !before_commit.iter().any(is_done);
@@ -118,7 +119,7 @@ pub(super) fn without_ids(context: &Context<'_>, is_sum: bool) -> Option<InputCa
 
 /// Returns whether `send` got an error that no library retries, and its process then committed without
 /// writing to that partition again.
-fn is_ignored_rejection(context: &Context<'_>, send: &Request) -> bool {
+fn is_ignored_rejection(context: &Context<'_>, send: &SentRequest) -> bool {
     let Reply::Error {
         is_retriable: false,
         ..
@@ -126,8 +127,8 @@ fn is_ignored_rejection(context: &Context<'_>, send: &Request) -> bool {
     else {
         return false;
     };
-    let is_commit = |request: &Request| request.commit().is_some();
-    let (_, later) = context.requests.split_at(send.ended_ns);
+    let is_commit = |request: &SentRequest| request.commit().is_some();
+    let later = context.requests.all.sent_since(send.ended_ns);
     later
         .iter()
         .filter(|request| request.process == send.process && request.id != send.id)
@@ -136,12 +137,12 @@ fn is_ignored_rejection(context: &Context<'_>, send: &Request) -> bool {
 }
 
 /// The attempts to write to the output topic, by process and in the order in which they were sent.
-struct OutputSends<'f>(BTreeMap<usize, Vec<&'f Request>>);
+struct OutputSends<'f>(BTreeMap<InstanceProcessId, Vec<&'f SentRequest>>);
 
 impl<'f> OutputSends<'f> {
     fn new(context: &Context<'f>) -> Self {
-        let mut by_process: BTreeMap<usize, Vec<&'f Request>> = BTreeMap::new();
-        for request in &context.requests.all {
+        let mut by_process: BTreeMap<InstanceProcessId, Vec<&'f SentRequest>> = BTreeMap::new();
+        for request in context.requests.all.iter() {
             if context.facts.output_acks(request).is_some() {
                 by_process.entry(request.process).or_default().push(request);
             }
@@ -149,12 +150,12 @@ impl<'f> OutputSends<'f> {
         Self(by_process)
     }
 
-    fn all(&self) -> impl Iterator<Item = &'f Request> {
+    fn all(&self) -> impl Iterator<Item = &'f SentRequest> {
         self.0.values().flatten().copied()
     }
 
     /// Returns those that the process of `fetch` made after it had received the records.
-    fn after(&self, fetch: &Request) -> &[&'f Request] {
+    fn after(&self, fetch: &SentRequest) -> &[&'f SentRequest] {
         let sends = self.0.get(&fetch.process).map_or(&[][..], Vec::as_slice);
         &sends[sends.partition_point(|send| send.sent_ns < fetch.ended_ns)..]
     }

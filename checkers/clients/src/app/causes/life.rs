@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::cause::{Life, LifeEvent, Step};
 use plimsoll_checkers_core::history::request_log::{Api, Reply};
+use plimsoll_checkers_core::timeline::{InstanceProcessId, SentRequest};
 
 use super::context::Context;
 use super::membership;
@@ -11,7 +12,6 @@ use super::transaction::Transaction;
 use crate::Input;
 use crate::affected::Affected;
 use crate::app::log::Logs;
-use crate::requests::Request;
 use crate::time::Period;
 
 /// The number of exits that show a crash loop. The later ones are only counted.
@@ -47,7 +47,7 @@ pub(super) fn of(
         life.add_commit(input, request);
     }
 
-    let mut involved: Vec<&Request> = sends.into_iter().chain(fetches).chain(commits).collect();
+    let mut involved: Vec<&SentRequest> = sends.into_iter().chain(fetches).chain(commits).collect();
     for part in context.facts.join().parts(id).filter(|part| *part != id) {
         life.add_part(part);
         involved.extend(requests.fetches(part));
@@ -101,9 +101,9 @@ pub(super) fn of(
 fn commits<'f>(
     context: &Context<'f>,
     input: &Input<'_>,
-    sends: &[&'f Request],
-    commit: Option<&'f Request>,
-) -> Vec<&'f Request> {
+    sends: &[&'f SentRequest],
+    commit: Option<&'f SentRequest>,
+) -> Vec<&'f SentRequest> {
     let mut commits = Vec::from_iter(commit);
     let mut in_transactions = Vec::from_iter(commit);
     in_transactions.retain(|commit| commit.api == Api::TxnOffsetCommit);
@@ -118,7 +118,7 @@ fn commits<'f>(
         }
     }
     let until_ns = commit.map_or(u64::MAX, |commit| commit.sent_ns);
-    let (earlier, _) = context.requests.split_at(until_ns);
+    let earlier = context.requests.all.sent_before(until_ns);
     let refused = Vec::from_iter(earlier.iter().filter(|request| {
         request.committed(input.partition) > input.offset
             && matches!(request.reply(), Reply::Error { .. })
@@ -130,7 +130,7 @@ fn commits<'f>(
 }
 
 /// A life ends with its `last` request, or with the exit of that request's process if it was cut short.
-fn life_end_ns(context: &Context<'_>, last: &Request) -> u64 {
+fn life_end_ns(context: &Context<'_>, last: &SentRequest) -> u64 {
     if context.has_lived_on(last.process, last.ended_ns) {
         last.ended_ns
     } else {
@@ -138,7 +138,11 @@ fn life_end_ns(context: &Context<'_>, last: &Request) -> u64 {
     }
 }
 
-fn arrival(context: &Context<'_>, input: &Input<'_>, first_fetch: Option<&Request>) -> LifeEvent {
+fn arrival(
+    context: &Context<'_>,
+    input: &Input<'_>,
+    first_fetch: Option<&SentRequest>,
+) -> LifeEvent {
     let (time_ns, step) = match input.offset {
         Some(offset) if context.facts.is_consumed() => (
             input.sent_ns,
@@ -160,8 +164,15 @@ struct LifeBuilder<'f> {
 }
 
 impl LifeBuilder<'_> {
-    fn add(&mut self, time_ns: u64, process: usize, step: Step) {
-        let instance = Some(self.context.requests.processes[process].instance.clone());
+    fn add(&mut self, time_ns: u64, process: InstanceProcessId, step: Step) {
+        let instance = Some(
+            self.context
+                .requests
+                .instances
+                .process(process)
+                .instance
+                .clone(),
+        );
         self.events.push(LifeEvent {
             time_ns,
             instance,
@@ -184,7 +195,7 @@ impl LifeBuilder<'_> {
     }
 
     /// A consumer that seeks back fetches an input many times, so only the first and last are shown.
-    fn add_fetches(&mut self, fetches: &[&Request]) {
+    fn add_fetches(&mut self, fetches: &[&SentRequest]) {
         for series in fetches.chunk_by(|a, b| a.process == b.process) {
             for fetch in first_and_last(series) {
                 if let Some(offsets) = fetch.fetched_offsets() {
@@ -195,7 +206,7 @@ impl LifeBuilder<'_> {
         }
     }
 
-    fn add_sends(&mut self, id: i64, sends: &[&Request]) {
+    fn add_sends(&mut self, id: i64, sends: &[&SentRequest]) {
         for series in sends.chunk_by(|a, b| a.process == b.process) {
             if let [_, second, .., _] = series {
                 let omitted = series.len() as u64 - 2;
@@ -215,7 +226,7 @@ impl LifeBuilder<'_> {
     }
 
     /// Adds a request that commits an offset or ends a transaction, and any error that it got.
-    fn add_commit(&mut self, input: &Input<'_>, request: &Request) {
+    fn add_commit(&mut self, input: &Input<'_>, request: &SentRequest) {
         let reply = request.reply();
         let is_refused = matches!(reply, Reply::Error { .. });
         let step = match request.committed(input.partition) {
@@ -233,30 +244,30 @@ impl LifeBuilder<'_> {
         }
     }
 
-    fn add_processes(&mut self, indices: &BTreeSet<usize>, period: &Period) {
+    fn add_processes(&mut self, ids: &BTreeSet<InstanceProcessId>, period: &Period) {
         let context = self.context;
-        for &index in indices {
-            let process = &context.requests.processes[index];
-            if period.contains(&process.start_ns) {
-                self.add(process.start_ns, index, Step::Started);
+        for &id in ids {
+            let process = context.requests.instances.process(id);
+            if period.contains(&process.start.time_ns) {
+                self.add(process.start.time_ns, id, Step::Started);
             }
-            for (time_ns, step) in membership::steps(context, index, period) {
-                self.add(time_ns, index, step);
+            for (time_ns, step) in membership::steps(context, id, period) {
+                self.add(time_ns, id, step);
             }
             if let Some(shutdown_ns) = process.shutdown_ns()
                 && period.contains(&shutdown_ns)
             {
-                self.add(shutdown_ns, index, Step::Terminated);
+                self.add(shutdown_ns, id, Step::Terminated);
             }
-            if let Some(exit) = &process.exit
-                && period.contains(&exit.time_ns)
+            if let Some(exit) = process.interruption()
+                && period.contains(&exit.at.time_ns)
             {
-                let step = if exit.is_killed {
+                let step = if exit.expected && exit.is_killed() {
                     Step::Killed
                 } else {
                     Step::Exited(exit.status.clone())
                 };
-                self.add(exit.time_ns, index, step);
+                self.add(exit.at.time_ns, id, step);
             }
         }
     }
@@ -309,7 +320,7 @@ impl LifeBuilder<'_> {
 }
 
 /// Returns how `send` ended. A request that the proxy rejected has its error instead.
-fn reply_step(send: &Request) -> Step {
+fn reply_step(send: &SentRequest) -> Step {
     match send.reply() {
         Reply::Missing if !send.is_forwarded => Step::Discarded,
         reply => Step::Replied(reply),
@@ -317,7 +328,7 @@ fn reply_step(send: &Request) -> Step {
 }
 
 /// Returns the first and the last of `requests`.
-fn first_and_last<'r>(requests: &[&'r Request]) -> Vec<&'r Request> {
+fn first_and_last<'r>(requests: &[&'r SentRequest]) -> Vec<&'r SentRequest> {
     match requests {
         [first, .., last] => vec![first, last],
         few => few.to_vec(),

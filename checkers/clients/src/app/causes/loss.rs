@@ -5,21 +5,21 @@
 
 use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::history::request_log::{Api, Reply};
+use plimsoll_checkers_core::timeline::{InstanceProcessId, SentRequest};
 
 use super::context::Context;
 use crate::Input;
-use crate::requests::Request;
 use crate::time::Period;
 
 /// The last process that was responsible for an input.
 pub(super) struct Holder<'f> {
-    pub process: usize,
+    pub process: InstanceProcessId,
     /// Its last fetch of the input.
-    pub fetch: &'f Request,
+    pub fetch: &'f SentRequest,
     /// When it committed the input.
     pub commit_ns: Option<u64>,
     /// Its attempts to send an output.
-    pub sends: Vec<&'f Request>,
+    pub sends: Vec<&'f SentRequest>,
 }
 
 impl Holder<'_> {
@@ -123,17 +123,17 @@ fn is_passed_after_restart(context: &Context<'_>, input: &Input<'_>) -> bool {
         let other = context.facts.input(*id);
         other.is_some_and(|other| other.sent_ns > input.op.time)
     };
-    let (_, later) = requests.split_at(input.op.time);
+    let later = requests.all.sent_since(input.op.time);
     let Some(passing) = later
         .iter()
         .find(|send| send.fields.values.iter().any(is_newer))
     else {
         return false;
     };
-    let start_ns = requests.sender(passing).start_ns;
+    let start_ns = requests.sender(passing).start.time_ns;
     let is_restart = requests
-        .processes
-        .iter()
+        .instances
+        .processes()
         .any(|process| process.end_ns() <= start_ns);
     is_restart && start_ns > input.sent_ns
 }
@@ -170,7 +170,7 @@ fn without_holder(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
 }
 
 /// Returns whether `request` fetched only later offsets of the partition of `input`.
-fn is_beyond(request: &Request, input: &Input<'_>) -> bool {
+fn is_beyond(request: &SentRequest, input: &Input<'_>) -> bool {
     let first = request.fetched_offsets().map(|offsets| offsets.start);
     request.is_about(input.partition) && first > input.offset
 }
@@ -180,7 +180,7 @@ fn is_beyond(request: &Request, input: &Input<'_>) -> bool {
 fn is_skipped_redelivery(context: &Context<'_>, input: &Input<'_>, holder: &Holder<'_>) -> bool {
     let requests = context.requests;
     let refetched_ns = holder.fetch.ended_ns;
-    let has_died = |request: &&Request| requests.sender(request).end_ns() < refetched_ns;
+    let has_died = |request: &&SentRequest| requests.sender(request).end_ns() < refetched_ns;
     let was_interrupted = requests.fetches(input.id).iter().any(has_died)
         || holder.sends.iter().any(|send| send.ended_ns < refetched_ns);
     was_interrupted
@@ -212,9 +212,10 @@ fn is_skipped_after_abort(context: &Context<'_>, holder: &Holder<'_>) -> bool {
         return false;
     };
     let attempts_ns = holder.sends.iter().map(|send| send.sent_ns);
-    let (_, later) = context
+    let later = context
         .requests
-        .split_at(attempts_ns.fold(holder.fetch.ended_ns, u64::max));
+        .all
+        .sent_since(attempts_ns.fold(holder.fetch.ended_ns, u64::max));
     later
         .iter()
         .take_while(|request| request.sent_ns < commit_ns)
@@ -224,8 +225,8 @@ fn is_skipped_after_abort(context: &Context<'_>, holder: &Holder<'_>) -> bool {
 fn after_failed_send(
     context: &Context<'_>,
     holder: &Holder<'_>,
-    first: &Request,
-    last: &Request,
+    first: &SentRequest,
+    last: &SentRequest,
 ) -> CauseKind {
     let commit_ns = holder.commit_ns.unwrap_or(u64::MAX);
     if commit_ns < first.sent_ns {
@@ -238,7 +239,7 @@ fn after_failed_send(
 }
 
 /// Returns whether the client library gave up after the attempt `last`, and so reported an error.
-fn is_given_up(context: &Context<'_>, last: &Request) -> bool {
+fn is_given_up(context: &Context<'_>, last: &SentRequest) -> bool {
     match last.reply() {
         Reply::Ok => false,
         Reply::Error {
@@ -279,7 +280,11 @@ fn when_cut_short(context: &Context<'_>, holder: &Holder<'_>) -> CauseKind {
     {
         return CauseKind::DroppedInDependencyFault;
     }
-    let shutdown_ns = context.requests.processes[holder.process].shutdown_ns();
+    let shutdown_ns = context
+        .requests
+        .instances
+        .process(holder.process)
+        .shutdown_ns();
     match (shutdown_ns, holder.commit_ns) {
         (Some(shutdown_ns), Some(commit_ns)) if shutdown_ns <= commit_ns => {
             CauseKind::CommittedAtShutdown
@@ -302,7 +307,7 @@ fn was_held_with_malformed(context: &Context<'_>, holder: &Holder<'_>) -> bool {
     malformed
         .filter_map(|id| context.facts.input(*id))
         .any(|input| {
-            let is_own = |request: &&Request| {
+            let is_own = |request: &&SentRequest| {
                 request.process == holder.process && request.ended_ns <= holder.done_ns()
             };
             let commit = context.requests.commit_past(input);
@@ -314,14 +319,14 @@ fn was_held_with_malformed(context: &Context<'_>, holder: &Holder<'_>) -> bool {
 /// A record can fail without ever being sent: it expires in the producer's buffer, or the producer refuses
 /// it after an error. That is likely to have happened to an input if the process gave up on outputs that it did send.
 fn while_sends_failed(context: &Context<'_>, holder: &Holder<'_>) -> Option<CauseKind> {
-    let is_in_same_fault = |request: &&Request| {
+    let is_in_same_fault = |request: &&SentRequest| {
         let mut faults = context.faults(holder.period());
         faults.any(|fault| fault.contains(request.ended_ns))
     };
     let all = context.failed_sends(holder.process, 0..=u64::MAX);
     let near = context.failed_sends(holder.process, holder.period());
     let failed = Vec::from_iter(near.chain(all.filter(is_in_same_fault)));
-    let has_lost_input = |send: &Request| {
+    let has_lost_input = |send: &SentRequest| {
         let mut ids = send.fields.values.iter();
         ids.any(|id| context.lost.contains(id))
     };

@@ -1,12 +1,12 @@
 //! What a process did to stay in its group, and the rules for one that kept dropping out or stopped fetching.
 
 use plimsoll_checkers_core::cause::{CauseKind, Step};
+use plimsoll_checkers_core::timeline::{InstanceProcessId, SentRequest};
 
 use super::context::Context;
+use crate::Input;
 use crate::app::stall::is_about_timeout;
-use crate::requests::{MEMBERSHIP, Request};
 use crate::time::Period;
-use crate::{Input, pairs};
 
 /// Returns which timeout ended the `attempt` to finish the batch of `input`.
 pub(super) fn livelock(context: &Context<'_>, input: &Input<'_>, attempt: &Period) -> CauseKind {
@@ -47,17 +47,17 @@ pub(super) fn stalls_after_rebalance(
     let Some(input) = context.facts.input(id) else {
         return false;
     };
-    let mut processes = context.requests.processes.iter();
-    let Some(process) =
-        processes.rposition(|process| process.instance == owner && process.start_ns < end_ns)
-    else {
+    let instances = context.requests.instances;
+    let Some(process) = instances.latest(owner, end_ns.saturating_sub(1)) else {
         return false;
     };
+    let process = process.id;
     let mut entered = generations(context, process).into_iter();
     let Some((rebalanced_ns, _)) = entered.rfind(|(time_ns, _)| *time_ns <= end_ns) else {
         return false;
     };
-    let (earlier, later) = context.requests.split_at(rebalanced_ns);
+    let earlier = context.requests.all.sent_before(rebalanced_ns);
+    let later = context.requests.all.sent_since(rebalanced_ns);
     let had_fetched = earlier
         .iter()
         .any(|request| request.process == process && request.fetched().is_some());
@@ -70,24 +70,31 @@ pub(super) fn stalls_after_rebalance(
 
 /// Returns the requests about its membership that `process` had made by `time_ns`. One that failed does
 /// not count, because it may only have told the process that it had dropped out.
-fn requests_until<'f>(context: &Context<'f>, process: usize, time_ns: u64) -> Vec<&'f Request> {
-    let (earlier, _) = context.requests.split_at(time_ns);
-    let is_own = |request: &&Request| {
-        request.process == process && MEMBERSHIP.contains(&request.api) && request.is_accepted()
+fn requests_until<'f>(
+    context: &Context<'f>,
+    process: InstanceProcessId,
+    time_ns: u64,
+) -> Vec<&'f SentRequest> {
+    let earlier = context.requests.all.sent_before(time_ns);
+    let is_own = |request: &&SentRequest| {
+        request.process == process && request.api.is_membership() && request.is_accepted()
     };
     earlier.iter().filter(is_own).collect()
 }
 
 /// Returns whether `process` entered another generation of its group in `period`.
-pub(super) fn has_new_generation(context: &Context<'_>, process: usize, period: &Period) -> bool {
+pub(super) fn has_new_generation(
+    context: &Context<'_>,
+    process: InstanceProcessId,
+    period: &Period,
+) -> bool {
     let entered = generations(context, process);
     entered.iter().any(|(time_ns, _)| period.contains(time_ns))
 }
 
 /// Returns when `process` entered each generation.
-fn generations(context: &Context<'_>, process: usize) -> Vec<(u64, i32)> {
-    let all = context.requests.all.iter();
-    let own = all.filter(|request| request.process == process);
+fn generations(context: &Context<'_>, process: InstanceProcessId) -> Vec<(u64, i32)> {
+    let own = context.requests.all.of_process(process);
     let mut entered: Vec<(u64, i32)> = own
         .filter_map(|request| Some((request.ended_ns, request.received_generation()?)))
         .collect();
@@ -97,9 +104,13 @@ fn generations(context: &Context<'_>, process: usize) -> Vec<(u64, i32)> {
 }
 
 /// Returns the changes to the membership of `process` in `period`, with their times.
-pub(super) fn steps(context: &Context<'_>, process: usize, period: &Period) -> Vec<(u64, Step)> {
+pub(super) fn steps(
+    context: &Context<'_>,
+    process: InstanceProcessId,
+    period: &Period,
+) -> Vec<(u64, Step)> {
     let mut steps = Vec::new();
-    if let Some(join) = context.requests.first_join(process, period) {
+    if let Some(join) = context.requests.all.first_join(process, period) {
         steps.push((join.sent_ns, Step::Joined));
     }
     for (time_ns, generation) in generations(context, process) {
@@ -124,18 +135,18 @@ pub(super) fn steps(context: &Context<'_>, process: usize, period: &Period) -> V
 }
 
 /// Returns when the coordinator stopped listing a member of `process` while that was running.
-fn dropouts_ns(context: &Context<'_>, process: usize) -> Vec<u64> {
-    let process = &context.requests.processes[process];
+fn dropouts_ns(context: &Context<'_>, process: InstanceProcessId) -> Vec<u64> {
+    let process = context.requests.instances.process(process);
     let mut times_ns = Vec::new();
-    for (before, after) in pairs(&context.facts.group_states) {
-        let has_dropped_out = before.members.iter().any(|old| {
-            old.instance.as_ref() == Some(&process.instance)
-                && after.members.iter().all(|new| new.id != old.id)
-        });
-        let is_running = process.start_ns <= before.op.time && after.op.time < process.end_ns();
-        if has_dropped_out && is_running {
-            times_ns.push(after.op.time);
+    for departure in context.facts.timeline.group.departures() {
+        let is_own = departure.member.instance.as_ref() == Some(&process.instance);
+        let is_running = process.start.time_ns <= departure.before.at.time_ns
+            && departure.at.time_ns < process.end_ns();
+        if is_own && is_running {
+            times_ns.push(departure.at.time_ns);
         }
     }
+    // Several members of one process can drop out at once.
+    times_ns.dedup();
     times_ns
 }

@@ -25,7 +25,7 @@ use super::early_commits::EarlyCommits;
 use super::log::Logs;
 use super::practices;
 use crate::affected::Affected;
-use crate::requests::Requests;
+use crate::input_requests::InputRequests;
 use crate::{Facts, Input, PipelineVerdict};
 
 /// How one input came to be part of a violation.
@@ -39,7 +39,7 @@ struct InputCause {
 /// verdict. Those with the most inputs come first.
 pub(super) fn add_causes(
     facts: &Facts<'_>,
-    requests: Option<&Requests>,
+    requests: Option<&InputRequests<'_>>,
     early_commits: &EarlyCommits,
     logs: &Logs<'_>,
     verdict: &mut PipelineVerdict,

@@ -2,18 +2,18 @@
 
 use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::history::Outcome;
+use plimsoll_checkers_core::timeline::SentRequest;
 
 use super::context::Context;
 use super::transaction::Transaction;
 use super::{loss, membership};
-use crate::requests::Request;
 use crate::{Input, pairs};
 
 pub(super) fn duplicate(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
     let fetches = context.requests.fetches(input.id);
     let mut sends = context.requests.sends(input.id);
     sends.retain(|send| send.outcome() != Outcome::Fail);
-    let is_fetched_between = |first: &Request, next: &Request| {
+    let is_fetched_between = |first: &SentRequest, next: &SentRequest| {
         let mut times_ns = fetches.iter().map(|fetch| fetch.ended_ns);
         times_ns.any(|time_ns| (first.sent_ns..next.sent_ns).contains(&time_ns))
     };
@@ -28,8 +28,8 @@ pub(super) fn duplicate(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
             .iter()
             .find_map(|send| stale_transaction(context, &fetches, send))
             .unwrap_or(CauseKind::Redelivered)
-    } else if pairs(&sends).any(|(first, _)| !first.logged.is_acknowledged()) {
-        // The repetition came before any later batch could cover the first attempt.
+    } else if pairs(&sends).any(|(first, _)| !first.is_acknowledged()) {
+        // A confirmation by a later batch does not count, because it came only after the repetition.
         CauseKind::RetriedWithoutIdempotence
     } else if sends.is_empty() && was_held_in_dependency_fault(context, input) {
         CauseKind::RepeatedCall
@@ -42,8 +42,8 @@ pub(super) fn duplicate(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
 /// its requests show that. `fetches` are those of the input.
 fn stale_transaction(
     context: &Context<'_>,
-    fetches: &[&Request],
-    send: &Request,
+    fetches: &[&SentRequest],
+    send: &SentRequest,
 ) -> Option<CauseKind> {
     let transaction = Transaction::of(context, send)?;
     let commit = transaction.commit()?;
@@ -105,7 +105,7 @@ fn reorders_without_faults(context: &Context<'_>) -> bool {
 }
 
 /// Returns whether another send of the process failed while it held `input`, until `send`.
-fn has_failed_before(context: &Context<'_>, input: &Input<'_>, send: &Request) -> bool {
+fn has_failed_before(context: &Context<'_>, input: &Input<'_>, send: &SentRequest) -> bool {
     let fetches = context.requests.fetches(input.id);
     let fetch = fetches.iter().rfind(|fetch| fetch.ended_ns <= send.sent_ns);
     fetch.is_some_and(|fetch| {
@@ -115,13 +115,13 @@ fn has_failed_before(context: &Context<'_>, input: &Input<'_>, send: &Request) -
 }
 
 /// Returns whether a broker has stopped since the process last had a send to that partition acknowledged.
-fn follows_broker_failure(context: &Context<'_>, send: &Request) -> bool {
+fn follows_broker_failure(context: &Context<'_>, send: &SentRequest) -> bool {
     let mut all = context.requests.all.iter();
     let previous = all.rfind(|other| {
         other.process == send.process
             && other.produced() == send.produced()
             && other
-                .acknowledged_ns
+                .confirmed_ns
                 .is_some_and(|time_ns| time_ns < send.sent_ns)
     });
     previous.is_some_and(|previous| context.has_broker_failure(previous.ended_ns..=send.sent_ns))
@@ -148,7 +148,7 @@ pub(super) fn wrong(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
     if authors.is_empty() {
         authors = context.requests.fetches(input.id);
     }
-    let has_taken_over = |request: &&Request| context.has_taken_over(request, input);
+    let has_taken_over = |request: &&SentRequest| context.has_taken_over(request, input);
     if was_held_in_dependency_fault(context, input) {
         CauseKind::WrongInDependencyFault
     } else if authors.iter().any(has_taken_over) {

@@ -5,11 +5,17 @@
 
 use std::collections::BTreeSet;
 
-use crate::requests::{Request, Requests};
+use plimsoll_checkers_core::timeline::SentRequest;
+
+use crate::input_requests::InputRequests;
 use crate::{Facts, Input};
 
 /// Returns whether the application left out the commit of a `lost` input whose send had failed.
-pub(super) fn is_seen(facts: &Facts<'_>, requests: &Requests, lost: &BTreeSet<i64>) -> bool {
+pub(super) fn is_seen(
+    facts: &Facts<'_>,
+    requests: &InputRequests<'_>,
+    lost: &BTreeSet<i64>,
+) -> bool {
     let mut inputs = lost.iter().filter_map(|id| facts.input(*id));
     inputs
         .find_map(|input| late_commit(facts, requests, input))
@@ -19,16 +25,16 @@ pub(super) fn is_seen(facts: &Facts<'_>, requests: &Requests, lost: &BTreeSet<i6
 /// Returns the commit that passed `input`, if its send had failed and only a later batch brought that commit.
 fn late_commit<'r>(
     facts: &Facts<'_>,
-    requests: &'r Requests,
+    requests: &'r InputRequests<'r>,
     input: &Input<'_>,
-) -> Option<&'r Request> {
+) -> Option<&'r SentRequest> {
     let work = CommittedWork::of(requests, input)?;
-    let (_, later) = requests.split_at(work.send.sent_ns);
+    let later = requests.all.sent_since(work.send.sent_ns);
     // An earlier commit that failed was not left out.
     let first_attempt = later
         .iter()
         .find(|request| request.committed(input.partition) > input.offset)?;
-    let is_late = !work.send.is_acknowledged()
+    let is_late = !work.send.is_confirmed()
         && first_attempt.id == work.commit.id
         && work.includes_later_batch(facts, requests);
     is_late.then_some(work.commit)
@@ -36,9 +42,13 @@ fn late_commit<'r>(
 
 /// Returns whether there are commits besides the `late` one, and each came before the next batch unless a
 /// send had failed.
-fn commits_every_batch(facts: &Facts<'_>, requests: &Requests, late: &Request) -> bool {
+fn commits_every_batch(
+    facts: &Facts<'_>,
+    requests: &InputRequests<'_>,
+    late: &SentRequest,
+) -> bool {
     let all = requests.all.iter();
-    let failed = all.filter(|send| facts.output_acks(send).is_some() && !send.is_acknowledged());
+    let failed = all.filter(|send| facts.output_acks(send).is_some() && !send.is_confirmed());
     let failures_ns = BTreeSet::from_iter(failed.map(|send| send.ended_ns));
     let mut has_example = false;
     for input in &facts.inputs {
@@ -60,15 +70,15 @@ fn commits_every_batch(facts: &Facts<'_>, requests: &Requests, late: &Request) -
 
 /// The commit that passed an input, and the last fetch and send with which its process had worked on it.
 struct CommittedWork<'r> {
-    fetch: &'r Request,
-    send: &'r Request,
-    commit: &'r Request,
+    fetch: &'r SentRequest,
+    send: &'r SentRequest,
+    commit: &'r SentRequest,
 }
 
 impl<'r> CommittedWork<'r> {
-    fn of(requests: &'r Requests, input: &Input<'_>) -> Option<Self> {
+    fn of(requests: &'r InputRequests<'r>, input: &Input<'_>) -> Option<Self> {
         let commit = requests.commit_past(input)?;
-        let precedes = |request: &&Request| {
+        let precedes = |request: &&SentRequest| {
             request.process == commit.process && request.sent_ns < commit.sent_ns
         };
         Some(Self {
@@ -80,9 +90,9 @@ impl<'r> CommittedWork<'r> {
 
     /// Returns whether the commit also covers work on an input that was fetched only after the send. That
     /// input can be in any partition, because the next batch may have nothing from this one.
-    fn includes_later_batch(&self, facts: &Facts<'_>, requests: &Requests) -> bool {
+    fn includes_later_batch(&self, facts: &Facts<'_>, requests: &InputRequests<'_>) -> bool {
         // The log has one entry for each partition of a request.
-        let (_, later) = requests.split_at(self.commit.sent_ns);
+        let later = requests.all.sent_since(self.commit.sent_ns);
         let mut offsets = later
             .iter()
             .take_while(|entry| entry.sent_ns == self.commit.sent_ns)

@@ -7,8 +7,9 @@ use std::collections::BTreeSet;
 use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::events::topic_of;
 use plimsoll_checkers_core::history::pipeline::{ControlRuns, Shape};
+use plimsoll_checkers_core::timeline::{InstanceProcessId, SentRequest};
 
-use crate::requests::{Request, Requests};
+use crate::input_requests::InputRequests;
 use crate::{Facts, Input};
 
 /// How the outputs of an input are found among the requests.
@@ -51,18 +52,18 @@ fn reflects_every_input(control_runs: &ControlRuns) -> bool {
 pub(super) struct Completion {
     /// They may have reached a broker.
     pub forwarded_ns: u64,
-    /// The application had their acknowledgments.
-    pub acknowledged_ns: u64,
+    /// The application could take them to be stored.
+    pub trusted_ns: u64,
 }
 
 impl Completion {
     /// Returns `None` if `commit`, which passed `input`, has no output to wait for.
     pub fn of(
         facts: &Facts<'_>,
-        requests: &Requests,
+        requests: &InputRequests<'_>,
         matching: Matching,
         input: &Input<'_>,
-        commit: &Request,
+        commit: &SentRequest,
     ) -> Option<Self> {
         let fetch = *requests.fetches(input.id).first()?;
         if facts.expected.malformed.contains(&input.id) {
@@ -74,7 +75,12 @@ impl Completion {
         }
     }
 
-    fn by_id(facts: &Facts<'_>, requests: &Requests, id: i64, commit: &Request) -> Option<Self> {
+    fn by_id(
+        facts: &Facts<'_>,
+        requests: &InputRequests<'_>,
+        id: i64,
+        commit: &SentRequest,
+    ) -> Option<Self> {
         let sends = requests.sends(id);
         let required = match facts.expected.shape() {
             None | Some(Shape::Each(_) | Shape::Varying) => facts.expected.count(id) as usize,
@@ -84,17 +90,17 @@ impl Completion {
         let topics = due_topics(&sends, &requests.fetches(id), commit);
         Some(Self {
             forwarded_ns: complete_ns(&sends, required, &topics, forwarded_ns)?,
-            acknowledged_ns: complete_ns(&sends, required, &topics, acknowledged_ns)?,
+            trusted_ns: complete_ns(&sends, required, &topics, trusted_ns)?,
         })
     }
 
-    fn by_time(requests: &Requests, fetch: &Request) -> Self {
-        let (_, later) = requests.split_at(fetch.ended_ns);
+    fn by_time(requests: &InputRequests<'_>, fetch: &SentRequest) -> Self {
+        let later = requests.all.sent_since(fetch.ended_ns);
         let mut sends = later.iter().filter(|request| request.produced().is_some());
         let next_ns = sends.find_map(forwarded_ns).unwrap_or(u64::MAX);
         Self {
             forwarded_ns: next_ns,
-            acknowledged_ns: next_ns,
+            trusted_ns: next_ns,
         }
     }
 }
@@ -104,18 +110,18 @@ impl Completion {
 /// The outputs of an earlier owner show nothing about that. After a freeze, it may send one that the new
 /// owner had merged with a later output of the same key, as the cache of Kafka Streams does.
 fn due_topics<'r>(
-    sends: &[&'r Request],
-    fetches: &[&Request],
-    commit: &Request,
+    sends: &[&'r SentRequest],
+    fetches: &[&SentRequest],
+    commit: &SentRequest,
 ) -> BTreeSet<Option<&'r str>> {
-    let is_earlier_owner = |process: usize| {
+    let is_earlier_owner = |process: InstanceProcessId| {
         let mut own = fetches.iter().filter(|fetch| fetch.process == process);
         process != commit.process && own.any(|fetch| fetch.sent_ns < commit.sent_ns)
     };
     sends
         .iter()
         .copied()
-        .filter(|send| acknowledged_ns(send).is_some() && !is_earlier_owner(send.process))
+        .filter(|send| trusted_ns(send).is_some() && !is_earlier_owner(send.process))
         .map(topic)
         .collect()
 }
@@ -123,10 +129,10 @@ fn due_topics<'r>(
 /// Returns when `required` of the `sends` had their `time_ns`, and also one in each of the `topics`.
 /// Further copies may be duplicates. It is `None` if there is nothing to wait for.
 fn complete_ns(
-    sends: &[&Request],
+    sends: &[&SentRequest],
     required: usize,
     topics: &BTreeSet<Option<&str>>,
-    time_ns: impl Fn(&Request) -> Option<u64> + Copy,
+    time_ns: impl Fn(&SentRequest) -> Option<u64> + Copy,
 ) -> Option<u64> {
     let mut times_ns: Vec<u64> = sends.iter().copied().filter_map(time_ns).collect();
     times_ns.sort_unstable();
@@ -140,17 +146,18 @@ fn complete_ns(
     first_times_ns.max().max(enough_ns)
 }
 
-fn topic(send: &Request) -> Option<&str> {
+fn topic(send: &SentRequest) -> Option<&str> {
     send.produced().map(topic_of)
 }
 
-fn forwarded_ns(send: &Request) -> Option<u64> {
+fn forwarded_ns(send: &SentRequest) -> Option<u64> {
     (send.outcome() != Outcome::Fail).then_some(send.sent_ns)
 }
 
-fn acknowledged_ns(send: &Request) -> Option<u64> {
+/// Returns from when the application could take `send` for a success. With `acks=0`, that is at once.
+fn trusted_ns(send: &SentRequest) -> Option<u64> {
     if send.fields.acks == Some(0) {
         return forwarded_ns(send);
     }
-    send.acknowledged_ns
+    send.confirmed_ns
 }

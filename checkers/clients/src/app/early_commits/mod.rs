@@ -21,12 +21,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::request_log::Api;
+use plimsoll_checkers_core::timeline::{InstanceProcessId, SentRequest};
 
 use self::completion::Completion;
 pub(super) use self::completion::Matching;
 pub(super) use self::coverage::report;
 pub use self::coverage::{EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT};
-use crate::requests::{Request, Requests};
+use crate::input_requests::InputRequests;
 use crate::{Facts, Input};
 
 /// The early commits of one run. A commit is known by the id of its request.
@@ -38,15 +39,15 @@ pub(super) struct EarlyCommits {
     /// Whether a commit did not even wait for the outputs of its newest input.
     has_unfinished_newest: bool,
     /// The processes that exited after an early commit, and before the output had reached a broker.
-    crashed: BTreeSet<usize>,
+    crashed: BTreeSet<InstanceProcessId>,
     /// The same for the commits of inputs that had been handed to another topic.
-    crashed_after_handover: BTreeSet<usize>,
+    crashed_after_handover: BTreeSet<InstanceProcessId>,
 }
 
 impl EarlyCommits {
     /// Finds those for the output of `facts`. It has no commits at all if no requests show when an input
     /// was finished.
-    pub fn find(facts: &Facts<'_>, requests: Option<&Requests>) -> Self {
+    pub fn find(facts: &Facts<'_>, requests: Option<&InputRequests<'_>>) -> Self {
         match requests.zip(Matching::of(facts)) {
             Some((requests, matching)) => Self::find_with(facts, requests, matching),
             None => Self::default(),
@@ -54,7 +55,7 @@ impl EarlyCommits {
     }
 
     /// Like [`Self::find`], for a control run, whose own history does not say how its outputs are matched.
-    pub fn find_with(facts: &Facts<'_>, requests: &Requests, matching: Matching) -> Self {
+    pub fn find_with(facts: &Facts<'_>, requests: &InputRequests<'_>, matching: Matching) -> Self {
         let mut found = Self::default();
         // By commit and partition. The inputs ascend, so the newest one replaces the others.
         let mut is_newest_early = BTreeMap::new();
@@ -66,7 +67,7 @@ impl EarlyCommits {
             let Some(completion) = Completion::of(facts, requests, matching, input, commit) else {
                 continue;
             };
-            let is_early = effective_ns(requests, commit) < completion.acknowledged_ns;
+            let is_early = effective_ns(requests, commit) < completion.trusted_ns;
             let is_hit = is_early && is_cut_short(requests, commit.process, input, &completion);
             let crash = is_hit.then_some(commit.process);
             if is_handed_over(facts, requests, input.id) {
@@ -119,34 +120,34 @@ impl EarlyCommits {
 }
 
 /// Returns whether a later stage, a retry or a dead letter has taken over the input `id`.
-fn is_handed_over(facts: &Facts<'_>, requests: &Requests, id: i64) -> bool {
+fn is_handed_over(facts: &Facts<'_>, requests: &InputRequests<'_>, id: i64) -> bool {
     let id = facts.join().shared_id(id);
     requests.forwarded.contains(&id) || facts.expected.has_reached_another_topic(id)
 }
 
 /// Returns when the application asked for `commit` to take effect. In a transaction, the outputs may
 /// follow the offsets.
-fn effective_ns(requests: &Requests, commit: &Request) -> u64 {
+fn effective_ns(requests: &InputRequests<'_>, commit: &SentRequest) -> u64 {
     if commit.api != Api::TxnOffsetCommit {
         return commit.sent_ns;
     }
-    let end = requests.transaction_end(commit);
+    let end = requests.all.transaction_end(commit);
     end.map_or(u64::MAX, |end| end.sent_ns)
 }
 
 /// Returns whether `process` exited while the group was past `input`, and an output had reached no broker.
 fn is_cut_short(
-    requests: &Requests,
-    process: usize,
+    requests: &InputRequests<'_>,
+    process: InstanceProcessId,
     input: &Input<'_>,
     completion: &Completion,
 ) -> bool {
-    let exit_ns = requests.processes[process].end_ns();
+    let exit_ns = requests.instances.process(process).end_ns();
     if completion.forwarded_ns <= exit_ns {
         return false;
     }
     // Commits can go backward, so only the last one counts.
-    let (earlier, _) = requests.split_at(exit_ns);
+    let earlier = requests.all.sent_before(exit_ns);
     let mut applied = earlier
         .iter()
         .rev()

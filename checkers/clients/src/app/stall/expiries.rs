@@ -81,7 +81,7 @@ impl Expiries {
         let shortest_ms = self.timeouts_ms.map_or(SHORTEST_DEFAULT_MS, |(ms, _)| ms);
         for (id, owner) in std::mem::take(&mut self.owners) {
             let held_ns = now_ns.saturating_sub(owner.since_ns);
-            if state.members.iter().any(|member| member.id == id) {
+            if state.has_member(&id) {
                 self.owners.insert(id, owner);
             } else if !owner.may_be_dead && is_about_timeout(held_ns, shortest_ms) {
                 self.expired.push(Expiry {

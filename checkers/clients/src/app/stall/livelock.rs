@@ -3,17 +3,18 @@
 //!
 //! It is reported only if it lasted until the end of the run, and after the last fault had ended.
 
+use std::collections::BTreeMap;
+
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::events::InstanceExit;
-use plimsoll_checkers_core::history::pipeline::{CommittedOffsets, Drain, GroupState};
-use plimsoll_checkers_core::history::{Observation, Op};
+use plimsoll_checkers_core::history::Moment;
+use plimsoll_checkers_core::history::pipeline::{Drain, GroupState, Offsets};
 use plimsoll_checkers_core::statistics::seconds;
 
 use super::expiries::{Expiries, Expiry};
 use crate::affected::Affected;
 use crate::app::log::Logs;
-use crate::requests::Requests;
+use crate::input_requests::InputRequests;
 use crate::{Facts, Input};
 
 const EVIDENCE: &str =
@@ -21,11 +22,11 @@ const EVIDENCE: &str =
 
 pub(super) fn find(
     facts: &Facts<'_>,
-    requests: Option<&Requests>,
+    requests: Option<&InputRequests<'_>>,
     logs: &Logs<'_>,
 ) -> Option<(Affected, Finding)> {
     let drain = facts.failed_drain()?;
-    let expiries = replay(facts, requests, drain.op);
+    let expiries = replay(facts, requests, drain.op.moment());
     let calm_ns = facts.faults().map(|fault| fault.end_ns()).max();
     let (first, second) = expiries.livelock(calm_ns.unwrap_or(0))?;
     let input = repeated_input(facts, requests, drain, first, second)?;
@@ -39,9 +40,9 @@ pub(super) fn find(
         seconds(second.time_ns.saturating_sub(second.since_ns)),
         logs.quote(instance, first.time_ns..=second.time_ns)
     );
-    let states = facts.group_states.iter().map(|state| state.op);
-    let drops = states.filter(|op| [first.time_ns, second.time_ns].contains(&op.time));
-    let events = [input.op].into_iter().chain(drops);
+    let states = facts.timeline.group.states().map(|state| state.at);
+    let drops = states.filter(|at| [first.time_ns, second.time_ns].contains(&at.time_ns));
+    let events = [input.op.moment()].into_iter().chain(drops);
     let finding = Finding::from_events(Anomaly::Livelock, message, events)
         .with_key(input.partition)
         .caused_by(Component::Application, EVIDENCE);
@@ -49,30 +50,48 @@ pub(super) fn find(
     Some((Affected::Livelock { id, attempt }, finding))
 }
 
-/// Follows the group until the event `end`.
-fn replay(facts: &Facts<'_>, requests: Option<&Requests>, end: &Op) -> Expiries {
+/// Something that [`Expiries`] must be told, in the order in which it happened.
+enum GroupEvent<'f> {
+    Commits(&'f Offsets),
+    State(&'f GroupState),
+    Exit,
+}
+
+/// Follows the group until the event at `end`.
+fn replay(facts: &Facts<'_>, requests: Option<&InputRequests<'_>>, end: Moment) -> Expiries {
     let mut expiries = Expiries::default();
-    for request in requests.iter().flat_map(|requests| &requests.all) {
+    for request in requests.iter().flat_map(|requests| requests.all.iter()) {
         expiries.observe_request(request);
     }
-    let ops = facts.history.ops().iter();
-    for op in ops.take_while(|op| op.index < end.index) {
-        if let Some(commit) = CommittedOffsets::from_op(op) {
-            expiries.observe_commits(&commit.offsets, op.time);
-        } else if let Some(state) = GroupState::from_op(op) {
-            expiries.observe_group(&state, op.time);
-        } else if InstanceExit::is(op) {
-            expiries.observe_exit();
+    for (at, event) in group_events(facts).range(..end) {
+        match event {
+            GroupEvent::Commits(offsets) => expiries.observe_commits(offsets, at.time_ns),
+            GroupEvent::State(state) => expiries.observe_group(state, at.time_ns),
+            GroupEvent::Exit => expiries.observe_exit(),
         }
     }
     expiries
+}
+
+fn group_events<'f>(facts: &'f Facts<'_>) -> BTreeMap<Moment, GroupEvent<'f>> {
+    let mut events = BTreeMap::new();
+    for commit in &facts.commits {
+        events.insert(commit.op.moment(), GroupEvent::Commits(&commit.offsets));
+    }
+    for state in facts.timeline.group.states() {
+        events.insert(state.at, GroupEvent::State(state));
+    }
+    for exit in facts.timeline.instances.exits() {
+        events.insert(exit.at, GroupEvent::Exit);
+    }
+    events
 }
 
 /// Returns the first uncommitted input of a partition, if the application started with it again after the
 /// `first` expiry. One that keeps its offsets elsewhere moves on although it commits nothing.
 fn repeated_input<'f, 'h>(
     facts: &'f Facts<'h>,
-    requests: Option<&Requests>,
+    requests: Option<&InputRequests<'_>>,
     drain: &Drain,
     first: &Expiry,
     second: &Expiry,
@@ -98,6 +117,7 @@ fn repeated_input<'f, 'h>(
 mod tests {
     use plimsoll_checkers_core::cause::{CauseKind, Step};
     use plimsoll_checkers_core::history::History;
+    use plimsoll_checkers_core::history::Observation;
     use plimsoll_checkers_core::history::pipeline::{FullBacklog, GroupMember, Offsets};
     use plimsoll_checkers_core::verdict::Validity;
     use serde_json::json;

@@ -28,7 +28,7 @@ use super::crash_loop::CrashLoop;
 use super::log::Logs;
 use crate::affected::Affected;
 use crate::disturbance::Disturbance;
-use crate::requests::Requests;
+use crate::input_requests::InputRequests;
 use crate::time::{SECOND_NS, ms_to_ns};
 use crate::{Facts, Input, PipelineVerdict};
 
@@ -78,11 +78,11 @@ pub(super) fn declare_livelock(verdict: &mut PipelineVerdict) {
 /// Reports a livelock, and returns whether there is one.
 pub(super) fn check_livelock(
     facts: &Facts<'_>,
-    requests: Option<&Requests>,
+    requests: Option<&InputRequests<'_>>,
     logs: &Logs<'_>,
     verdict: &mut PipelineVerdict,
 ) -> bool {
-    if !facts.has_members() {
+    if !facts.timeline.group.has_had_members() {
         return false;
     }
     declare_livelock(verdict);
@@ -95,7 +95,7 @@ pub(super) fn check_livelock(
 
 pub(super) fn check<'h>(
     facts: &Facts<'h>,
-    requests: Option<&Requests>,
+    requests: Option<&InputRequests<'_>>,
     logs: &Logs<'h>,
     verdict: &mut PipelineVerdict,
 ) {
@@ -177,10 +177,8 @@ impl<'f, 'h> StallFinder<'f, 'h> {
 
     /// Returns the member that had the partition just before `time_ns`.
     fn owner(&self, plateau: &Plateau<'_>, time_ns: u64) -> Option<&'f GroupMember> {
-        let mut states = self.facts.group_states.iter();
-        states
-            .rfind(|state| state.op.time < time_ns)?
-            .holder(plateau.partition)
+        let group = &self.facts.timeline.group;
+        group.owner(plateau.partition, time_ns.checked_sub(1)?)
     }
 
     /// Returns the first part of `plateau` that has a backlog and is undisturbed for long enough.
@@ -412,7 +410,7 @@ impl<'f, 'h> StallFinder<'f, 'h> {
             None => format!("at offset {resumed} of {partition}"),
         };
         let message = crash_loop.describe(&place, self.logs);
-        let events = [plateau.first, crash_loop.last.op];
+        let events = [plateau.first.moment(), crash_loop.last.at];
         let evidence =
             "No fault was active, and the committed offset did not move between the exits.";
         let input = malformed.or(self.backlog(plateau).first().copied())?;

@@ -31,9 +31,7 @@ use strum::VariantNames;
 use self::member::Member;
 use self::shared::Shared;
 use super::two_owners;
-use crate::events::{
-    self, MalformedValue, POLL, first_connection, for_each_event, parse_value, polled_count,
-};
+use crate::events::{self, MalformedValue, POLL, for_each_event, parse_value, polled_count};
 use crate::{Facts, PipelineVerdict, fencing};
 
 pub(super) fn check(
@@ -43,7 +41,7 @@ pub(super) fn check(
     verdict: &mut PipelineVerdict,
 ) -> Result<(), HistoryError> {
     let mut replay = Replay {
-        shared: Shared::new(facts, settings, calls)?,
+        shared: Shared::new(facts, settings, calls),
         members: BTreeMap::new(),
         findings: two_owners::check_descriptions(facts),
     };
@@ -121,7 +119,7 @@ fn report_coverage(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
         verdict.note(format!("This run did not test these calls: {unused}"));
     }
     // Every member of a group subscribes once and commits.
-    let connects = history.ok_operations(CONNECT).count() as u64;
+    let connects = facts.timeline.members.connections().count() as u64;
     let is_routine = |&(name, count): &(&str, u64)| {
         count == 0 || name == COMMIT || (name == "subscribe" && count <= connects)
     };
@@ -158,8 +156,8 @@ fn report_coverage(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
 }
 
 fn lacking_abilities(facts: &Facts<'_>) -> Vec<&'static str> {
-    let supports =
-        first_connection(facts.history).map_or(Vec::new(), |connected| connected.supports);
+    let library = facts.timeline.members.library();
+    let supports = library.map_or(&[][..], |library| &library.supports);
     let is_supported = |ability: &str| supports.iter().any(|name| name == ability);
     Ability::VARIANTS
         .iter()

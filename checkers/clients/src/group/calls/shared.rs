@@ -5,10 +5,10 @@ use std::fmt;
 
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::Op;
 use plimsoll_checkers_core::history::calls::{BEGINNING, CallSettings, END, TopicResize};
 use plimsoll_checkers_core::history::events::topic_of;
 use plimsoll_checkers_core::history::member::{CommitMode, GroupSettings};
-use plimsoll_checkers_core::history::{HistoryError, Op};
 
 use super::auto_commits::{AutoCommits, Reading, UNKNOWN};
 use super::commits::Commits;
@@ -77,18 +77,14 @@ pub(super) struct ReportedCommit<'a> {
 }
 
 impl<'a> Shared<'a> {
-    pub fn new(
-        facts: &'a Facts<'a>,
-        settings: GroupSettings,
-        calls: CallSettings,
-    ) -> Result<Self, HistoryError> {
+    pub fn new(facts: &'a Facts<'a>, settings: GroupSettings, calls: CallSettings) -> Self {
         let slow: Vec<_> = facts
             .history
             .operations()
             .filter_map(|operation| SlowOp::new(operation.invocation, operation.completion?))
             .collect();
-        let effects = RequestEffects::new(facts, &slow)?.without_error_responses();
-        Ok(Self {
+        let effects = RequestEffects::new(facts, &slow).without_error_responses();
+        Self {
             facts,
             settings,
             calls,
@@ -98,7 +94,7 @@ impl<'a> Shared<'a> {
             deleted: BTreeSet::new(),
             auto_commits: AutoCommits::default(),
             reported_commits: Vec::new(),
-        })
+        }
     }
 
     pub fn resize(&mut self, resize: TopicResize) {

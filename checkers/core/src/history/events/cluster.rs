@@ -177,6 +177,13 @@ pub struct InstanceExit {
 }
 
 impl InstanceExit {
+    /// Returns whether SIGKILL ended the process. A machine that is out of memory also sends that.
+    pub fn is_killed(&self) -> bool {
+        const SIGKILL: i32 = 9;
+
+        self.signal == Some(SIGKILL)
+    }
+
     /// Returns whether the process aborted or crashed while it was meant to run.
     pub fn is_crash(&self) -> bool {
         // SIGILL, SIGABRT, SIGFPE and SIGSEGV, which a process brings on itself. A full disk can cause SIGBUS.

@@ -2,8 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::history::events::{InstanceExit, InstanceStart};
-
 use crate::events::{Poll, ReplicaState, RunEvents, halts};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,11 +62,14 @@ pub(super) fn track<'e>(
     for observation in &events.observations {
         steps.push((observation.time_ns, NodeEvent::Poll(observation)));
     }
-    for (time_ns, start) in events.all::<InstanceStart>() {
-        steps.push((time_ns, NodeEvent::Instance(start.instance, true)));
+    let instances = &events.timeline.instances;
+    for process in instances.processes() {
+        let name = process.instance.clone();
+        steps.push((process.start.time_ns, NodeEvent::Instance(name, true)));
     }
-    for (time_ns, exit) in events.all::<InstanceExit>() {
-        steps.push((time_ns, NodeEvent::Instance(exit.instance, false)));
+    for exit in instances.exits() {
+        let name = exit.instance.clone();
+        steps.push((exit.at.time_ns, NodeEvent::Instance(name, false)));
     }
     steps.sort_by_key(|(time_ns, _)| *time_ns);
 

@@ -2,7 +2,7 @@
 
 use maud::html;
 use plimsoll_checkers::history::Header;
-use plimsoll_checkers::history::pipeline::{Coordinator, GroupState, PipelineInfo};
+use plimsoll_checkers::history::pipeline::{GroupState, PipelineInfo};
 
 use super::labels::longest_fitting;
 use super::lane::{Lane, TimeAxis};
@@ -20,17 +20,18 @@ const UNOWNED: Symbol = ("unowned", "no owner");
 
 /// Returns a lane for the coordinator and one for each input partition.
 pub(super) fn lanes(header: &Header, info: &PipelineInfo, events: &RunEvents<'_>) -> Vec<Lane> {
-    let states = Vec::from_iter(events.all::<GroupState>());
-    if states.is_empty() {
+    let group = &events.timeline.group;
+    if group.states().next().is_none() {
         return Vec::new();
     }
     let axis = TimeAxis {
         end_ns: events.end_ns,
     };
-    let coordinators = events
-        .all::<Coordinator>()
-        .filter(|(_, coordinator)| !coordinator.transactional);
-    let coordinators = coordinators.map(|(ns, coordinator)| (ns, (OWNED, coordinator.node)));
+    let coordinators = group
+        .coordinators()
+        .filter(|coordinator| !coordinator.transactional);
+    let coordinators =
+        coordinators.map(|coordinator| (coordinator.at.time_ns, (OWNED, coordinator.node.clone())));
     let mut lanes = vec![lane(
         "Group coordinator".to_owned(),
         coordinators.collect(),
@@ -40,7 +41,9 @@ pub(super) fn lanes(header: &Header, info: &PipelineInfo, events: &RunEvents<'_>
     // The stable sort puts input-2 before input-10.
     partitions.sort_by_key(|key| key.len());
     for key in partitions.iter().take(MAX_PARTITIONS) {
-        let owners = states.iter().map(|(ns, state)| (*ns, owner(state, key)));
+        let owners = group
+            .states()
+            .map(|state| (state.at.time_ns, owner(state, key)));
         lanes.push(lane(format!("{key} owner"), owners.collect(), axis));
     }
     if let (Some(last), more @ 1..) = (
