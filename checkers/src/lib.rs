@@ -1,7 +1,26 @@
-//! Checkers for the histories of replicated logs, key-value stores and concurrent objects.
+//! Decides whether a recorded run was correct.
 //!
-//! A [`Checker`] turns a [`History`](history::History) into a verdict. This crate has that trait and
-//! chooses among the built-in checkers. It re-exports the crates that do the work:
+//! A run leaves a [`History`](history::History): everything that its clients did, and everything that the
+//! harness observed. A [`Checker`] turns that into a verdict, which is valid, invalid or unknown. Checkers are
+//! pure. They use no I/O, clocks, threads or randomness, so a stored run gets the same verdict on any machine.
+//!
+//! This crate has that trait, its built-in implementations, and [`check_all`], which every run goes through.
+//!
+//! # An example
+//! A producer uses a client library, and is told that record 7 was stored. The record is missing at the end.
+//! [`check_all`] takes these steps:
+//!
+//! 1. It builds one [`Timeline`] of the history, which all checkers share.
+//! 2. It runs each checker of the workload. Here that is the [`LogChecker`], which reports a [`Finding`] with the
+//!    anomaly `lost-write`. The settings do not permit the loss, so the verdict is invalid. The operations
+//!    alone do not show whether a broker lost the record, or the library only claimed that it was stored.
+//! 3. It merges the verdicts into one [`AnyVerdict`]. One invalid verdict makes the result invalid. Otherwise
+//!    anything that was not tested makes it unknown, such as a history that ends early.
+//! 4. It compares each violation with the requests that the proxy saw. If no Produce response acknowledged
+//!    record 7, the library becomes the responsible [`Component`]. This step never changes whether a run is valid.
+//!
+//! # Where the work is done
+//! This crate re-exports five others, and each opens with an essay of its own.
 //!
 //! | Directory | Checks | Here |
 //! |---|---|---|
@@ -11,8 +30,7 @@
 //! | `key-value` | The registers, sets and counters of a replicated store | [`key_value`] |
 //! | `clients` | Consumer groups, transactions, applications and client libraries | [`clients`] |
 //!
-//! None of them uses I/O, clocks, threads or randomness, so the same history and guarantees always
-//! give the same verdict.
+//! Read `checker.rs` first. The documentation of [`Checker`] shows how to write one of your own.
 
 mod any_verdict;
 mod checker;

@@ -169,8 +169,8 @@ impl<'h> Facts<'h> {
         Ok(facts)
     }
 
-    /// A join needs no output if a part of it was not stored, or only at a second attempt, because that
-    /// can be too late for its window.
+    /// Exempts each join of which a part was not stored, or was stored only at a second attempt. The second
+    /// attempt can be too late for the join's window, so such a join needs no output.
     fn exempt_broken_joins(&mut self) -> Result<(), HistoryError> {
         for resent in Observed::<Resent>::all(self.history)? {
             for id in &resent.ids {

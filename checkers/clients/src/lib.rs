@@ -1,10 +1,45 @@
 //! Checks what the clients of a cluster do: consumer groups, transactions, applications and client
 //! libraries.
 //!
-//! In the `group`, `txn` and `app` workloads a *subject* consumes an input topic. [`check`] parses
-//! such a history once, and the module of its workload adds findings and measurements to the verdict.
-//! [`library_causes`] then uses the requests that the proxy saw to tell a bug of a library from one of a
-//! broker. [`giving_up`] uses them to find a library that gives up without a reason.
+//! A cluster can keep every record, and its user can still lose some: a consumer commits too early, or a
+//! library reports a write that never happened. To find such bugs, the harness writes numbered *inputs* to a
+//! topic, and lets a *subject* consume them while faults are injected. It then waits for the subject to finish,
+//! which is called the *drain*, and reads back the input and the output.
+//!
+//! | Workload | Subject | Module |
+//! |---|---|---|
+//! | `group` | Test clients in a consumer group, which record each call to their library | `group` |
+//! | `txn` | Test clients that copy the inputs to an output topic in transactions | `txn` |
+//! | `app` | The user's own application, which records nothing | `app` |
+//!
+//! # An example
+//! The harness sends inputs 1 to 4 to an application. The output has 1 and 4. Before that counts against the
+//! application, [`check`] rules out the other explanations:
+//!
+//! 1. Did the brokers store inputs 2 and 3? `input` compares the sends with the final read of the input topic. An
+//!    input that the brokers lost is a finding about them.
+//! 2. Did the application finish? If the drain or a final read failed, a missing output proves nothing, and the
+//!    verdict is unknown.
+//! 3. Did these inputs need an output? An application may filter them, which its runs without faults show.
+//!
+//! What remains is a `lost-input`. The requests that the proxy saw then show how it came about, for example that
+//! a process committed both inputs and was killed before it had sent their outputs.
+//!
+//! # What the checks share
+//! - The [`Timeline`] says who was in the group, which process was running and which requests were made. No
+//!   check searches the history for those. The checks that replay each call of a member against a model do
+//!   read the history in order, and meet its connections and exits on the way.
+//! - `Facts`, in `facts.rs`, has what the harness itself wrote and read: the inputs, the committed offsets and
+//!   the final reads.
+//! - A correct client can stall or rebalance for a good reason. `disturbance.rs` has the one rule for whom a fault
+//!   or a failover disturbs, and for how long. Each check only chooses the events that count for it.
+//!
+//! # Client libraries
+//! The operations of a test client show only what its library reported. [`library_causes`] compares that with
+//! the library's requests, to tell a bug of a library from one of a broker. [`giving_up`] uses the requests to
+//! find a library that gives up without a reason. Both also serve the `log` workload.
+//!
+//! Read [`check`] first, then `facts.rs`, and then the `mod.rs` of a workload, which has its own example.
 
 mod affected;
 mod app;

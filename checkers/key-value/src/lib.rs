@@ -1,13 +1,38 @@
 //! Checks a replicated key-value store of registers, sets or counters against its guarantees.
 //!
-//! The stages are:
-//! - `indexed` parses the history.
-//! - `registers`, `sets` and `counters` find anomalies and determine the consistency level.
-//! - `diverged` compares the replicas after the last fault.
-//! - `windows` measures availability on each side of each network partition.
-//! - `verdict` evaluates the findings against `guarantees`.
+//! Stores guarantee different things. A stale read is a bug in a linearizable store, and normal in an eventually
+//! consistent one. This crate therefore first finds every anomaly and measures which consistency level the reads
+//! had. Only then does it compare the findings with the guarantees in the history's header.
 //!
-//! Each finding is verified against the raw history before it is reported.
+//! # An example
+//! A network partition separates n3 from n1 and n2. No value is written twice, so each read identifies its write.
+//!
+//! ```text
+//! 1.0 s  client A, on n1  write x = 1  ok
+//! 2.0 s  the network partition begins
+//! 3.0 s  client A, on n1  write x = 2  ok
+//! 4.0 s  client B, on n3  read x       ok, 1
+//! 5.0 s  the network partition is healed
+//!
+//! final contents:  x = 2 on every node
+//! ```
+//!
+//! [`check_store`] takes these steps:
+//!
+//! 1. `indexed` parses the history into accesses, final replica contents and faults.
+//! 2. `registers` finds a `stale-read`, because the write of 2 was acknowledged before the read of 1 began. That
+//!    also rules out linearizability. `sets` and `counters` do the same job for the other data types. Each
+//!    finding is verified against the raw history before it is reported.
+//! 3. `diverged` compares the replicas after the last fault. They agree, so the store has converged.
+//! 4. `windows` measures availability on each [`Side`] of the network partition. Here n3 kept responding, at the
+//!    price of the stale read. A store that refused the read would have been consistent but unavailable.
+//! 5. `verdict` asks `guarantees` about each finding. The stale read is permitted if the store guarantees only
+//!    eventual consistency. It is a violation if the store guarantees that such reads are linearizable.
+//!
+//! A guarantee covers one [`ReadLevel`], so a store can have linearizable reads of the newest value, and still
+//! serve stale local reads. The [`StoreVerdict`] has a [`ReadConsistency`] for each level.
+//!
+//! Read [`check_store`] first, and then `registers/stale_read.rs`.
 
 mod anomalies;
 mod counters;

@@ -24,7 +24,8 @@ use crate::{Facts, Observed, PipelineVerdict, pairs};
 
 /// An application that got this many inputs per key after its start was fast enough to show a cache.
 const CACHE_INPUTS_PER_KEY: usize = 4;
-/// A field is a total only if it made a step for one in this many keys. A few steps agree by chance.
+/// A field counts as a running total only if it changed more often than once for this many keys. A few
+/// changes can go in the same direction by chance.
 const KEYS_PER_STEP: usize = 4;
 
 /// A number of outputs for each input id.
@@ -239,7 +240,8 @@ impl<'h> ControlRun<'h> {
         for ((id, own_count), other_count) in
             self.output_counts(other).into_iter().zip(other_counts)
         {
-            // A topic whose other inputs have outputs can also lead to a filter.
+            // An input that was consumed from a retry topic needs an output. One from a topic that most
+            // inputs pass through does not, because a later stage may filter it out.
             let side_topic = expected.consumed_from(id);
             let is_set_aside =
                 side_topic.is_some_and(|topic| !expected.passed_topics.contains(topic));

@@ -23,7 +23,7 @@ pub(super) struct CrashLoop<'h> {
 }
 
 impl<'h> CrashLoop<'h> {
-    /// Looks for one between `since_ns` and the end of a drain that failed.
+    /// Looks for a crash loop between `since_ns` and the end of a drain that failed.
     pub fn find(facts: &Facts<'h>, since_ns: u64) -> Option<Self> {
         let drain = facts.failed_drain()?;
         let fault_ends_ns = facts.faults().map(|fault| fault.end_ns());

@@ -24,7 +24,8 @@ pub(super) fn trends(control_runs: &ControlRuns) -> Trends<'_> {
 fn trend(control_runs: &ControlRuns, name: &str) -> Ordering {
     let steps = steps(&control_runs.outputs, name, Series::PerKey);
     let directions: BTreeSet<Ordering> = steps.into_iter().flatten().collect();
-    // A cache can hide every step of a total.
+    // An application with a cache may write only one output for each key, so no two outputs of a key show the
+    // direction of a total.
     if directions.is_empty() && control_runs.shape == Shape::Latest {
         return Ordering::Greater;
     }
@@ -48,7 +49,7 @@ pub(super) fn is_total(outputs: &[Output], name: &str, steps_min: usize) -> bool
     is_monotonic(Series::PerKey) && !is_monotonic(Series::AllKeys)
 }
 
-/// Which outputs follow each other.
+/// Selects the outputs that are compared with each other in order to see how a field changes.
 #[derive(Clone, Copy)]
 enum Series {
     PerKey,

@@ -19,13 +19,16 @@ pub struct Expected {
     counts: BTreeMap<i64, u32>,
     /// The inputs that have no output, by the other topic that has them.
     pub(super) diverted: BTreeMap<String, BTreeSet<i64>>,
-    /// The inputs that are in such a topic, even if they have outputs.
+    /// The inputs that were set aside in another topic, such as one for retries, even if they also have
+    /// outputs.
     reached: BTreeSet<i64>,
     /// The inputs that a group consumed from another topic, by topic. Earlier stages are left out.
     consumed: BTreeMap<String, BTreeSet<i64>>,
-    /// The most advanced role of the records of each other topic.
+    /// For each other topic, the last [`SideRole`], in the order of that enum, that any of its records has.
     pub(super) side_topics: BTreeMap<String, SideRole>,
-    /// The other topics of which most inputs have an output, or through which most outputs came.
+    /// The other topics that inputs pass through on their way to the output, such as an audit log or the
+    /// topic of an earlier stage. Most inputs in such a topic have an output, or most outputs are of inputs
+    /// in it.
     pub(super) passed_topics: BTreeSet<String>,
     /// The number of possible dead letters in which no input was recognized, by topic.
     unrecognized: BTreeMap<String, u64>,
@@ -85,11 +88,13 @@ impl Expected {
             control_runs.map(|control_runs| control_runs.passed_topics.contains(&name));
         let mut set_aside = BTreeSet::new();
         for (role, ids) in &topic.ids {
-            // An audit log or an earlier stage would hide every loss of the inputs that pass through it.
+            // An input that was set aside needs no output. One that is merely in an audit log or in the topic
+            // of an earlier stage still does, or else no loss could ever be found.
             let needs_no_output = match role {
                 SideRole::Retry | SideRole::DeadLetter => true,
                 SideRole::Unread => !is_stage && was_passed != Some(true),
-                // In an outage, most inputs can also pass through a retry topic.
+                // During an outage, a retry topic can get so many inputs that it looks like an earlier stage.
+                // Only a real stage gets them in the control runs too.
                 SideRole::Waiting => !is_stage || was_passed == Some(false),
                 SideRole::Consumed => false,
             };
@@ -223,7 +228,8 @@ impl Expected {
         ))
     }
 
-    /// Returns whether the topic `name` has inputs that have no output, and is no log of most inputs.
+    /// Returns whether the application put inputs into the topic `name` instead of writing their outputs. A
+    /// topic that most inputs pass through does not count.
     pub(super) fn has_set_aside(&self, name: &str, is_input: impl Fn(i64) -> bool) -> bool {
         let mut ids = self.diverted.get(name).into_iter().flatten();
         !self.passed_topics.contains(name) && ids.any(|id| is_input(*id))
@@ -238,7 +244,7 @@ impl Expected {
     }
 }
 
-/// The sum of a topic's [`Diverted`] entries.
+/// All [`Diverted`] entries of one topic, combined.
 #[derive(Default)]
 struct OtherTopic {
     ids: BTreeMap<SideRole, BTreeSet<i64>>,

@@ -1,4 +1,46 @@
 //! Checks an unmodified application, from its input, its output and its requests.
+//!
+//! An application records no operations, and the checker does not know its logic. It has three sources instead.
+//! The final reads show which inputs have outputs. The *control runs*, which have no faults, show which outputs
+//! are normal. The request log shows what each process fetched, sent and committed. The first two decide whether
+//! there is a violation, and the third names the bug.
+//!
+//! # An example
+//! An application commits its offsets as soon as it has fetched, and claims at-least-once delivery. Inputs 1 to
+//! 4 are at offsets 0 to 3.
+//!
+//! ```text
+//! process 1  Fetch: inputs 1 to 3
+//! process 1  OffsetCommit 3
+//! process 1  Produce: the output of input 1
+//! process 1  is killed
+//! process 2  Fetch: input 4,  OffsetCommit 4,  Produce: the output of input 4
+//! ```
+//!
+//! 1. **What was expected?** From the control runs, `learn.rs` has derived the [`Shape`] of the output. Here
+//!    every input has one output with its id. `expected.rs` applies that to this run, and exempts inputs that
+//!    went to a dead-letter topic.
+//! 2. **What went wrong?** [`end_to_end`] compares the ids, and reports inputs 2 and 3 as a `lost-input`. Outputs
+//!    without ids are compared by `contents` instead, and `stall` finds an application that stops working.
+//! 3. **Why?** [`InputRequests`] has the fetches, sends and commits of each input. `causes/loss.rs` finds the
+//!    process that committed past input 2. That process never sent an output of it, and died before it finished
+//!    an input that it had fetched later. So the application commits before it does the work. If the process had
+//!    gone on to later inputs, it would have dropped this one instead, which needs another fix.
+//! 4. **What is the evidence?** `causes/life.rs` lists the events that concern one of the lost inputs, much like
+//!    the lines above.
+//! 5. **What fixes it?** The recommendation depends on the cause and on the application's *practices*, which
+//!    `practices.rs` reads from the requests. It therefore never asks for something that is already done, such as
+//!    using transactions.
+//!
+//! A cause never changes the verdict. Without a usable request log the loss is still a violation, and only its
+//! cause is unknown.
+//!
+//! # When a pass means little
+//! If the kill had come while the process was idle, the same application would have lost nothing. `not_tested.rs`
+//! notices faults that met no unfinished work. `early_commits` finds the commits that passed an input before its
+//! output was confirmed, and says whether a crash hit such a moment.
+//!
+//! Read `check` below first, and then `causes/mod.rs`.
 
 mod causes;
 mod contents;

@@ -50,7 +50,8 @@ fn report_missed_work(
     if !facts.is_consumed() || facts.faults().any(|fault| facts.hits_dependency(fault)) {
         return;
     }
-    // The kill before a full backlog only makes room for it. The backlog is the test.
+    // A run with a full backlog kills the application only so that inputs can pile up. That kill is not meant
+    // to meet unfinished work.
     if facts.history.observations::<FullBacklog>().next().is_some() {
         return;
     }
@@ -125,7 +126,8 @@ enum Timing {
     Busy,
     /// It had nothing to lose.
     Idle,
-    /// It was busy, but froze too late to show that nothing fences it.
+    /// It was frozen after it had sent offsets without a generation. A new owner waits for those offsets, so
+    /// the run cannot show the duplicates that the missing generation allows.
     AfterUnfencedOffsets,
 }
 

@@ -181,7 +181,8 @@ fn merge(verdict: &mut PipelineVerdict, topic: &str, mut other: ModelVerdict) {
             "the application produces to {topic} with acks={acks}, so a leader that fails can lose those outputs"
         ));
     }
-    // A check that counts nothing, such as that of the last outputs, leaves a 0 alone if it passed.
+    // Some checks count no inputs, such as that of the last output of each key. If such a check passed, its
+    // missing totals must not turn a 0 of the named output into an unknown number.
     if other.totals.lost_acked.is_some() || other.valid() != Validity::Valid {
         let totals = &mut verdict.totals;
         totals.lost_acked = highest(totals.lost_acked, other.totals.lost_acked);

@@ -72,7 +72,7 @@ pub(super) fn learn(
             varying,
         };
     }
-    // Few outputs that differ between the runs may be summaries of windows.
+    // If there are few outputs and they differ between the runs, each may summarize a window of time.
     if !runs.have_equal_counts() || (runs.is_sparse() && runs.first_counts != runs.second_counts) {
         return LearnedShape::unreliable("two runs without faults had different outputs");
     }
@@ -144,7 +144,9 @@ impl Runs<'_> {
         2 * outputs.len() < inputs || self.declaration() == Some(OutputsPerInput::Latest)
     }
 
-    /// A cache omits many outputs, or else shows in a total. Any other output that comes and goes is lost.
+    /// Returns whether a cache, which merges the outputs of a key, can explain missing outputs. That is
+    /// plausible if the outputs have no ids, if most inputs have none, or if the runs differ and the outputs
+    /// have a running total. Otherwise an output that only one run has was lost by the other.
     fn may_have_cache(&self, varying: &BTreeSet<String>) -> bool {
         !self.has_ids
             || self.is_sparse()
@@ -186,8 +188,9 @@ impl Runs<'_> {
         let inputs = self.first.input_count().unsigned_abs();
         let mut sums = sums::learn(self.outputs(), &varying, inputs);
         let in_last = self.varying_at_end_of_keys().unwrap_or(varying);
-        // A field such as the newest id in a window is no amount. An old window that is written again
-        // would lower it, although nothing is lost.
+        // The last outputs of the keys can add up to the same for a field that is not an amount, such as the
+        // newest id in a window. Writing an old window again would lower that sum although nothing is lost,
+        // so it counts only if every input adds the same to it.
         sums.retain(|sum| sum.identity != [Output::KEY] || sum.millionths_per_input.is_some());
         let is_new = sums.iter().any(|sum| in_last.contains(&sum.field));
         is_new.then_some(sums)
@@ -215,7 +218,9 @@ impl Runs<'_> {
     fn varying_in_last_outputs(&self) -> Option<BTreeSet<String>> {
         let mut varying = self.varying_at_end_of_keys()?;
         let varying_in_all = self.varying_fields(|id| self.is_compared(id));
-        // A constant or a copy of the key differs as well if the runs have different numbers of outputs.
+        // Look for a field that differs along the way but ends with the same value. If the runs have
+        // different numbers of outputs, even a constant or a copy of the key does that, so those do not
+        // count.
         let converges = varying_in_all
             .difference(&varying)
             .any(|name| name != Output::KEY && (self.has_ids || self.has_data(name)));

@@ -7,8 +7,9 @@ use plimsoll_checkers_core::timeline::SentRequest;
 use crate::input_requests::{InputRequests, fetched_ids};
 use crate::{Facts, Input};
 
-/// A poll that times out can also end a batch early, but only now and then. Services with a limit on their
-/// polls were seen to have 4 to 48 such fetches in a control run.
+/// An application is taken to limit its batches if it committed this many fetches in several steps. A poll
+/// that times out can also end a batch early, but only now and then. Services with a limit on their polls
+/// were seen to have 4 to 48 such fetches in a control run.
 ///
 /// This only sizes a full backlog, so it cannot cause a finding. A limit that is overlooked makes the backlog
 /// larger than it needs to be. One that is assumed wrongly leaves it at a default poll, and a livelock that
@@ -38,7 +39,7 @@ fn exceeds_batch(
         .take_while(|request| request.sent_ns < last.sent_ns)
         .filter_map(|request| request.committed(partition))
         .collect();
-    // One of those can end the batch that was in progress when the library fetched ahead.
+    // A library fetches ahead, so one earlier commit can belong to the batch that was still in progress.
     Some(first.id != last.id || earlier_commits.len() > 1)
 }
 

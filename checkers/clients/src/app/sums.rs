@@ -77,7 +77,8 @@ fn learn_field(runs: BothRuns<'_>, field: &str, inputs: u64) -> Option<Sum> {
     let mut sum = totals.find(|total| is_equal(runs, total))?;
     sum.millionths_per_input = amount_per_input(runs, &sum, inputs);
     sum.group = finest_group(runs, &sum, &names);
-    // The number of an instance or of a shop can add up to the same by chance.
+    // A field that is a label and not an amount, such as the number of an instance, can add up to the same in
+    // both runs by chance.
     let is_plausible = match &sum.group {
         Some(group) => changes_within(runs, group, field),
         None => sum.millionths_per_input.is_some(),

@@ -47,7 +47,8 @@ impl<'f> FindingWriter<'f> {
             facts,
             expectation,
 
-            // Inputs that were lost because of acks=1 were never visible to the subject.
+            // A broker that lost inputs may have lost outputs too. An input that was lost under acks=1 does
+            // not suggest that, because it was never committed.
             is_broker_suspect: (tally.lost_by_broker > 0 && !input::settings_permit_loss(facts))
                 || (may_truncate && commits.has_broker_fault()),
             tally,

@@ -140,9 +140,10 @@ fn expected_outputs(facts: &Facts<'_>, id: i64, total: u32) -> u32 {
 struct Role<'f> {
     /// Its place among the input's outputs in the partition, starting at 1.
     number: u32,
-    /// The number of those outputs, unless it is the first.
+    /// How many outputs the input has in the partition. It is `None` for the first output, which is
+    /// comparable whatever follows it.
     among: Option<u32>,
-    /// Their keys, if the input also has outputs in other partitions.
+    /// The keys of the input's outputs in the partition, if it also has outputs in other partitions.
     keys: Vec<&'f str>,
 }
 

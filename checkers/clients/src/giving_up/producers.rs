@@ -57,8 +57,9 @@ fn sends(history: &History) -> impl Iterator<Item = &Op> {
     ops.filter(|op| is_library_send(history, op))
 }
 
-/// A send with the result `fail` is not one. The library refused to queue it, for example because its
-/// queue was full, and leaves the retry to the application.
+/// Returns whether `op` completes a send that the library gave up on. A send with the result `fail` does not
+/// count. The library refused to queue it, for example because its queue was full, and leaves the retry to
+/// the application.
 fn is_given_up(op: &Op) -> bool {
     op.kind == OpType::Info && op.error.is_some() && !op.is_abandoned()
 }
@@ -92,7 +93,8 @@ fn episode<'a>(first: Option<&FirstFailure<'_>>, end: &Op, error: &'a str) -> Ep
         created_ns: 0,
         waiting_ns: first.map_or(0, |first| first.oldest_ns),
         end_ns: end.time,
-        // A record can be charged for a failure of the records before it.
+        // A library can count the failure of an earlier batch against the retries of a later record, so all
+        // failures count since no send was open.
         retried: Retried::Since(first.map_or(0, |first| first.idle_ns)),
         error,
     }

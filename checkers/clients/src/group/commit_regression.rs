@@ -61,7 +61,8 @@ fn by_former_owner(
     Some(cx.facts.permit_if_broker_loss(finding))
 }
 
-/// Callbacks alone do not prove the order of the writes, so the coordinator must confirm it.
+/// Looks for the proof that the `stale` commit overwrote the `newer` one. The order of their callbacks does
+/// not show that, so a reading from the coordinator must.
 fn reordered(partition: &Partition<'_>, newer: &Commit<'_>, stale: &Commit<'_>) -> Option<Finding> {
     if stale.invocation.index > newer.invocation.index {
         return None;

@@ -97,7 +97,8 @@ pub(super) fn rollback<'a>(
     }
 }
 
-/// Automatic commits are not recorded, so any position that a member reached may be committed.
+/// Returns what can have lowered the offset under auto-commit. The history does not have those commits, so
+/// any position that a member reached may have been committed.
 fn automatic_reason(
     cx: &Context<'_>,
     partition: &Partition<'_>,

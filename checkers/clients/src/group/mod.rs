@@ -1,7 +1,41 @@
 //! Checks the members of a consumer group against the input log and the committed offsets.
 //!
-//! Kafka fences commits but not fetches. A member that was evicted without noticing, a *zombie*,
-//! keeps receiving records, and that alone is never a violation.
+//! A group must deliver every record to some member, and a new owner of a partition must resume at the committed
+//! offset. Much that looks wrong is normal, though. Records that were not committed are delivered again after a
+//! rebalance. And Kafka fences commits but not fetches, so a member that was evicted without noticing, a
+//! *zombie*, keeps receiving records. That alone is never a violation.
+//!
+//! # An example
+//! The members commit after they have processed the records of a poll.
+//!
+//! ```text
+//! app-1  assigned input-0
+//! app-1  poll: offsets 0 to 4,  process,  commit 5: ok
+//! app-1  poll: offsets 5 to 9,  and is killed
+//! app-2  assigned input-0
+//! app-2  poll: offsets 5 to 9,  process,  commit 10: ok
+//! ```
+//!
+//! Offsets 5 to 9 were delivered twice. That is a `redelivery`, and it is permitted because they had not been
+//! committed. Two small changes would each make the history invalid:
+//!
+//! - If app-2 had started at offset 3, it would have ignored an acknowledged commit. That `redelivery` is a
+//!   violation, unless an earlier commit can have reached the coordinator late and lowered the offset, or the
+//!   brokers were permitted to lose the commit.
+//! - If app-2 had started at offset 7 and committed 10, no member would have processed offsets 5 and 6. That is a
+//!   `skipped-record`.
+//!
+//! # How it is checked
+//! `replay.rs` goes through the members' operations once, and sorts them into one [`Partition`] for each
+//! partition. That has its assignments, the batches that polls returned, the members' commits, and the
+//! *readings*: the committed offsets that the harness fetched from the coordinator. Each anomaly has a file that
+//! examines one `Partition`.
+//!
+//! `effects.rs` says when a fault or a slow operation can have made a request fail, arrive late or be reordered.
+//! The checks ask it before they blame a member. With `churn=calls`, the members also seek, pause and subscribe
+//! at random, and `calls` checks them against a model instead.
+//!
+//! Read `partition.rs` first, and then `redelivery.rs`.
 
 mod blocked_partition;
 mod calls;

@@ -15,7 +15,7 @@ use crate::events::{at, member};
 pub(super) const DEFINITION: &str =
     "an automatic commit covered records that were still being processed";
 
-/// Returns the first such commit.
+/// Returns the first premature commit of the partition.
 pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Option<Finding> {
     if cx.settings.commit != CommitMode::Auto {
         return None;
@@ -75,7 +75,8 @@ fn is_own_overshoot(
     from: i64,
     reading: &Reading<'_>,
 ) -> bool {
-    // A correct position also moves past deleted records and markers, which have no rank.
+    // A correct position also moves past deleted records and transaction markers, so this compares the number
+    // of records in the final log below each offset, and not the offsets themselves.
     let rank = partition.rank(reading.offset);
     let mut later_owners = partition.assignments.iter().skip(batch.assignment + 1);
     let may_cover = |offset: &i64| {

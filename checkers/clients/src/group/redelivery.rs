@@ -42,7 +42,9 @@ pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Finding>
     findings
 }
 
-/// At-most-once delivery depends on the failure of a zombie's commit, even of a higher offset.
+/// Finds records that a former owner processed again after a successful commit. A member that commits before
+/// it processes gives at-most-once delivery only if the coordinator rejects the commits of a zombie, even
+/// those of a higher offset.
 fn by_unfenced_zombies(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Finding> {
     let processed = partition.count_per_record(|batch| batch.processed);
     let mut findings = Vec::new();

@@ -310,7 +310,8 @@ impl<'a> Rules<'a> {
         self.last_failed_offset_fetch(poll.client.as_deref()?, key, poll.time)
     }
 
-    /// The same for a stall of the whole group, which names neither a member nor a partition.
+    /// Looks for any member that did not learn where to start. A stall of the whole group names neither a
+    /// member nor a partition.
     fn failed_offset_fetch_of_any_member(&self) -> Option<Inference> {
         let end_ns = self.violation.events(self.history).last()?.time;
         let requests = self.requests.iter();
@@ -384,7 +385,8 @@ impl<'a> Rules<'a> {
             Some(response) if response.fields.end_offset.is_some_and(is_new) => {
                 CauseKind::FetchedNotDelivered
             }
-            // The member's last event says more than an absence.
+            // No response explains the stall. A cause that the member's own calls suggest is more specific
+            // than the absence of a fetch.
             _ => self
                 .violation
                 .cause

@@ -98,9 +98,11 @@ impl<'a> Stall<'a> {
         })
     }
 
-    /// The member whose poll shows the stall need not be the one that the coordinator chose.
+    /// Returns the stall of the member to which the coordinator assigned an unowned partition. That need not
+    /// be the member whose poll the finding cites.
     fn of_assignee(history: &History, timeline: &Timeline, violation: &'a Finding) -> Option<Self> {
-        // Such an assignee is an earlier process of its instance.
+        // With these causes, the assignee is a process that has exited. The requests under its name are those
+        // of its successor, and explain nothing.
         if matches!(
             violation.cause.kind,
             CauseKind::StaleMember | CauseKind::ReloadedMember

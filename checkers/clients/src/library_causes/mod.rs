@@ -119,9 +119,10 @@ impl<'a> Analysis<'a> {
         let known = &violation.cause;
         let is_open = match known.kind {
             CauseKind::Consequence => false,
-            // The history shows only that the jump fits a replaced seek.
+            // The operations show only that the member jumped to where an earlier seek would have led. The
+            // requests can show that it followed an outdated lookup.
             CauseKind::StaleSeek => true,
-            // Nor does it show whether a missing commit was sent too late.
+            // The operations show that a commit is missing. The requests can show that it was sent too late.
             CauseKind::UncommittedRevocation => true,
             _ => known.component == Component::Unknown,
         };

@@ -277,7 +277,8 @@ impl<'a> Records<'a> {
 
     /// Returns what the client did wrong with the records of `violation`, if the requests show anything.
     fn client_bug(&self, violation: &Finding, is_loss: bool) -> Option<CauseKind> {
-        // For anything but a loss, a cause that the stored batches show says more.
+        // Except for a loss, a cause that the headers of the stored batches have already shown is more
+        // specific.
         let has_better_cause = !is_loss && violation.cause.kind.known().is_some();
         if !self.is_complete || has_better_cause {
             return None;
@@ -369,8 +370,9 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// Sequence numbers and offsets start again in a recreated topic, so a rival counts only if the read
-    /// that lacks the record has that rival at the acknowledged offset.
+    /// Returns what the client did wrong with a record that is missing from a topic that changed. Sequence
+    /// numbers start again in a recreated topic, so another record with the same one is no proof of their
+    /// reuse. The read that lacks this record must also have the other one at the acknowledged offset.
     fn changed_topic_loss(&self, violation: &Finding, id: RecordId<'_>) -> Option<CauseKind> {
         let attempts = self.attempts(id);
         let Some(last) = attempts

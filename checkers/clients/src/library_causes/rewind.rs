@@ -51,7 +51,8 @@ pub(super) fn unprompted(
     }
     Some(Inference {
         component: Some(Client),
-        // The last call tells the bugs of a library apart, so it stays the cause.
+        // The finding keeps its kind of cause, which names the member's last call. That is what distinguishes
+        // one such bug of a library from another.
         kind: None,
         evidence: Some(EVIDENCE),
         requests: vec![source.position, repeat.position],

@@ -249,7 +249,8 @@ fn ended_by(history: &History, stall: Stall) -> Option<(&Op, String)> {
     Some((op, ScenarioIncomplete::from_op(op)?.reason))
 }
 
-/// A single commit, on whichever partition, leaves the cause open.
+/// Returns a cause if every transaction failed during the wait that timed out at `end`. One successful
+/// transaction, on any partition, leaves the cause open.
 fn cause_kind(history: &History, end: &Op) -> Option<CauseKind> {
     let since_ns = wait_start_ns(history, end);
     let ops = history.ops().iter();

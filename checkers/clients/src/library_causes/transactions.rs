@@ -24,7 +24,8 @@ const IGNORED_ABORT: &str = "The producer never asked to commit this transaction
 
 /// The requests of one transaction.
 struct Span<'a> {
-    /// From its start until that of the member's next one, because an abort follows its completion.
+    /// The requests from its start until the start of the member's next transaction. They do not end with its
+    /// completion, because a library sends the abort only after it has reported a failure.
     own: Vec<&'a SentRequest>,
     /// The EndTxn requests that got no response, since the member's previous transaction with records began.
     abandoned: Vec<&'a SentRequest>,

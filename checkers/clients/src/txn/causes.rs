@@ -87,7 +87,8 @@ fn cause_kind(
                 RecordState::Open | RecordState::Unknown => None,
             }
         }
-        // It is a G1a whose producer did not learn of the abort.
+        // A consumer read an aborted record. That is reported as a G1a only if the producer learned of the
+        // abort.
         Anomaly::VanishedRead => {
             let state = transactions.state(finding.affected_key()?, value);
             matches!(state, RecordState::Aborted).then_some(CauseKind::AbortedInLog)

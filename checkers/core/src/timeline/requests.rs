@@ -1,15 +1,4 @@
 //! The requests that the proxy saw, each with the process that sent it and what that process learned.
-//!
-//! Three words say how far a request got. A fault can make each of them differ from the others.
-//!
-//! | A request is | if | Ask |
-//! |---|---|---|
-//! | *accepted* | the broker responded with success, whether or not that response reached the client | [`Request::is_accepted`] |
-//! | *acknowledged* | the client received a success as the response to this very request | [`Request::is_acknowledged`] |
-//! | *confirmed* | it is acknowledged, or a later batch of the same idempotent producer is | [`SentRequest::confirmed_ns`] |
-//!
-//! The checks of applications ask what was confirmed, because an application may trust its library. The
-//! checks of libraries ask what was acknowledged, because a library can be wrong to conclude more.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -21,6 +10,17 @@ use crate::history::request_log::{Api, Request, RequestLog};
 use crate::history::{History, Outcome};
 
 /// The request log of a run, indexed. It dereferences to the requests, in the order in which they were sent.
+///
+/// Three words say how far a request got. A fault can make each of them differ from the others.
+///
+/// | A request is | if | Ask |
+/// |---|---|---|
+/// | *accepted* | the broker responded with success, whether or not that response reached the client | [`Request::is_accepted`] |
+/// | *acknowledged* | the client received a success as the response to this very request | [`Request::is_acknowledged`] |
+/// | *confirmed* | it is acknowledged, or a later batch of the same idempotent producer is | [`SentRequest::confirmed_ns`] |
+///
+/// The checks of applications ask what was confirmed, because an application may trust its library. The
+/// checks of libraries ask what was acknowledged, because a library can be wrong to conclude more.
 #[derive(Debug, Clone, Default)]
 pub struct Requests {
     all: Vec<SentRequest>,

@@ -1,8 +1,36 @@
 //! `lost-write`: an acknowledged record is missing from every final log below the barrier.
 //!
-//! Records are matched by value, because a new leader can reuse an offset that its predecessor
-//! acknowledged.
+//! To report a loss, the checker needs two proofs: that the producer was told of a success, and that the record
+//! is gone. A send that failed or timed out gives no first proof. A record that merely was not read gives no
+//! second one.
 //!
+//! # An example
+//! ```text
+//! 1.0 s  send 17  ok at offset 1, from n1
+//! 1.1 s  n1 is killed
+//! 2.5 s  n2 becomes the leader
+//! 2.6 s  send 18  ok at offset 1, from n2
+//! 9.0 s  barrier  ok at offset 2
+//!
+//! final log of each replica:  0: 1,  1: 18,  2: barrier
+//! ```
+//!
+//! 1. `Partition::is_lost`, in `facts/partition.rs`, finds that record 17 was acknowledged below the barrier,
+//!    that a complete final log covers its offset, and that no final log has it. Records are matched by value,
+//!    because a new leader can reuse an offset, as n2 does here.
+//! 2. This file verifies that against the recorded operations, with the simpler predicates of `witness.rs`. If
+//!    they disagree, the checker has a bug and the verdict is unknown. Otherwise it writes the finding, which
+//!    cites the acknowledgment and the read.
+//! 3. `Timeline::explain`, in `cause/loss/record.rs` of the core crate, finds the term in which the record was
+//!    appended and the elections that can have lost it. Here that is the election of n2. A fault before or after
+//!    those elections explains nothing.
+//! 4. `Rules::decide`, in `causes/evidence.rs`, permits the loss only if the settings and that cause both do.
+//!    With `acks=1`, n2 may lack a record that n1 had not replicated yet. With `acks=all` and unclean elections,
+//!    it may lack the record if it was elected from outside the ISR, but not if it was in sync and its disk
+//!    was intact.
+//! 5. `causes/component.rs` names the responsible component, and `causes/recommendation.rs` chooses the fix.
+//!
+//! # Without a final log
 //! If no final read reached the barrier, a record is lost if a read skipped its offset and no read
 //! returned it. Histories without fetch offsets use the rule of `jepsen.tests.kafka`: a record is
 //! lost if it was never read although a later record was.
@@ -10,6 +38,7 @@
 //! A record is also lost if the cluster confirmed that its topic no longer existed, even if the cluster
 //! never recovered enough for a final read.
 //!
+//! # What is not a loss
 //! A record that no read covered is counted as unverified. A record that retention or compaction
 //! removed is not lost either (see `facts::cleanup`).
 

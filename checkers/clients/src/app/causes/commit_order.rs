@@ -16,7 +16,8 @@ pub(super) fn refine(context: &Context<'_>, input: &Input<'_>, kind: CauseKind) 
     };
     let kind = match kind {
         CauseKind::CommittedBeforeWork | CauseKind::CommittedBeforeAck => kind,
-        // The other workers went on for a moment, which does not show that this one gave up.
+        // The process died while its call to the dependency was hanging. Its other workers had finished later
+        // inputs, but that does not show that it had given up on this one.
         CauseKind::DroppedInDependencyFault if has_died_in_hang(context, commit) => {
             CauseKind::CommittedBeforeWork
         }

@@ -12,7 +12,8 @@ use super::context::Context;
 use super::loss::{self, Holder};
 use crate::Input;
 
-/// An application that reads a topic besides its input may keep what it holds there, as in a changelog.
+/// Returns whether the application reads a topic besides its input. That can be a changelog, from which it
+/// restores the inputs that it held, so an early commit need not lose them.
 fn may_restore_state(context: &Context<'_>) -> bool {
     let requests = context.requests.all.iter();
     requests
@@ -31,7 +32,8 @@ pub(super) fn in_join(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
     if were_parts_separated(context, &parts) && !may_restore_state(context) {
         return CauseKind::CommittedBeforeJoin;
     }
-    // The work begins with the part that comes last. One that never came is the latest of all.
+    // A join can be computed only when its last part has been fetched, so that part explains the loss. A part
+    // that was never fetched counts as the last.
     let last = parts.into_iter().max_by_key(|part| {
         let fetches = requests.fetches(part.id);
         fetches.last().map_or(u64::MAX, |fetch| fetch.ended_ns)

@@ -82,7 +82,8 @@ pub(super) fn of(
     if matches!(affected, Affected::CrashLoop(_)) {
         life.shorten_crash_loop();
     } else if matches!(affected, Affected::CommitTooFar(_)) {
-        // That the commit precedes the input is all the evidence.
+        // The input was committed before it was even written. That proves the bug, so later events are left
+        // out.
         life.events.retain(|event| event.time_ns <= input.sent_ns);
     }
 

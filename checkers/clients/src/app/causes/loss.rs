@@ -79,7 +79,8 @@ fn after_acknowledgment(context: &Context<'_>, input: &Input<'_>) -> Option<Caus
     let results = context.facts.output_log.results.values();
     let mut uncommitted = results.flat_map(|result| result.aborted.iter().chain(&result.open));
     if uncommitted.any(|(_, id)| *id == input.id) {
-        // After a commit within the transaction, it is the redelivery that was lost.
+        // The output is in a transaction that was not committed. Offsets in that transaction were discarded
+        // with it, so the input came again, and the other rules must explain that second attempt.
         let commit = context.requests.commit_past(input)?;
         let is_plain = commit.api == Api::OffsetCommit;
         return is_plain.then_some(CauseKind::CommittedOutsideTransaction);
@@ -102,10 +103,11 @@ fn without_fetch(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
     let is_request = description.is_some_and(|description| !description.is_stored_first);
     let is_stored = description.is_some_and(|description| description.is_stored_first);
     match context.requests.sends(input.id).last() {
-        // The sender of a request may have heard of the failure too late.
+        // The input was a request to the application, which responded before its send had ended.
         Some(last) if is_request && last.ended_ns > input.op.time => CauseKind::AcceptedBeforeAck,
         Some(last) if is_given_up(context, last) => CauseKind::IgnoredDeliveryError,
-        // It responded between two attempts, and died before the next one.
+        // The application responded to the request between two attempts to send, and died before the next
+        // one.
         Some(last) if is_request && !matches!(last.reply(), Reply::Ok) => {
             CauseKind::AcceptedBeforeAck
         }
@@ -193,14 +195,14 @@ fn has_other_reason_to_lose(context: &Context<'_>, input: &Input<'_>, holder: &H
     let process = holder.process;
     let done_ns = holder.done_ns();
     if context.first_loss_ns.contains_key(&process) {
-        // It also lost inputs that were new.
+        // The process also lost inputs that it got for the first time, so the redelivery is not the reason.
         true
     } else if context.has_passed_over(holder.fetch, input.id) {
         false
     } else if context.has_lived_on(process, done_ns) {
         context.dependency_fault(done_ns..=done_ns).is_some()
     } else {
-        // Its death cut the work short only if the application commits ahead of its work.
+        // The holder died. That can have lost the input only if the application commits ahead of its work.
         !context.commits_after_sending
     }
 }
@@ -274,7 +276,8 @@ fn without_send(context: &Context<'_>, input: &Input<'_>, holder: &Holder<'_>) -
 
 /// Returns the cause for an input whose holder exited before it finished any later one.
 fn when_cut_short(context: &Context<'_>, holder: &Holder<'_>) -> CauseKind {
-    // An outage hides whether it was done with the input, unless a survivor dropped one too.
+    // While a dependency is down, no process finishes anything, so this one may have dropped the input before
+    // it died. That is likely if a process that survived dropped an input during the same fault.
     if let Some(fault) = context.dependency_fault(holder.period())
         && has_dropping_survivor(context, fault.from_ns..=fault.end_ns())
     {

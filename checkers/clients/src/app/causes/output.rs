@@ -57,7 +57,8 @@ fn stale_transaction(
         .then_some(CauseKind::TransactionAcrossRebalance)
 }
 
-/// A total depends on earlier inputs, so it is not this input that must have been delivered again.
+/// Returns the cause of a total that is too high. A total includes all earlier inputs, so the redelivery of
+/// any input can explain it.
 pub(super) fn counted_twice(context: &Context<'_>) -> CauseKind {
     if context.has_redelivery {
         CauseKind::Redelivered
@@ -66,7 +67,7 @@ pub(super) fn counted_twice(context: &Context<'_>) -> CauseKind {
     }
 }
 
-/// The output of `input` comes after that of the later input `by`.
+/// Returns why the output of `input` comes after that of the later input `by`.
 pub(super) fn reordering(context: &Context<'_>, input: &Input<'_>, by: i64) -> CauseKind {
     let mut later_sends = context.requests.sends(by).into_iter();
     let Some(overtaking) = later_sends.find(|send| send.outcome() != Outcome::Fail) else {
@@ -76,7 +77,8 @@ pub(super) fn reordering(context: &Context<'_>, input: &Input<'_>, by: i64) -> C
     let Some(first) = own_sends.find(|send| send.process == overtaking.process) else {
         return CauseKind::Unknown;
     };
-    // Under a fault, most outputs have a failed send nearby, whatever has reordered them.
+    // During a fault, most outputs have a failed send nearby, which would look like their cause. If the
+    // application also reorders without faults, that is the better explanation.
     if reorders_without_faults(context) {
         return CauseKind::ProcessedOutOfOrder;
     }
@@ -127,7 +129,7 @@ fn follows_broker_failure(context: &Context<'_>, send: &SentRequest) -> bool {
     previous.is_some_and(|previous| context.has_broker_failure(previous.ended_ns..=send.sent_ns))
 }
 
-/// An output is in another partition than the earlier ones of its key.
+/// Returns why an output is in another partition than the earlier ones of its key.
 pub(super) fn split_key(context: &Context<'_>) -> CauseKind {
     if context.moves_keys_without_fault {
         CauseKind::PartitionerIgnoresKey

@@ -62,7 +62,8 @@ pub(super) fn check(comparison: &Comparison<'_>, verdict: &mut PipelineVerdict) 
     {
         let message = format!("{} {MISSING}, such as {example:?}.", with_separators(lost));
         let finding = comparison.finding(Anomaly::LostInput, message);
-        // With any other number of outputs, an input that is committed without one may be filtered out.
+        // The requests can show which inputs were lost only if every input needs exactly one output.
+        // Otherwise an input that was committed without an output may have been filtered out.
         let affected = if control_runs.outputs.len() as u64 == control_runs.inputs.unsigned_abs() {
             Affected::LostWithoutIds {
                 count: lost,

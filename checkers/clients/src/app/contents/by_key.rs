@@ -22,7 +22,8 @@ pub(super) fn check(comparison: &Comparison<'_>, verdict: &mut PipelineVerdict) 
     expected.retain(|_, output| !output.id.is_some_and(is_changed));
     let keys = expected.len();
     let differences = differences(control_runs, expected, outputs);
-    // If the application changes the keys, each input that this run lacks can still affect one.
+    // The keys of the inputs that this run lacks were left out above. But an application can give its outputs
+    // other keys, so each such input can still explain one difference.
     if keys == 0 || (1..=changed_inputs.len()).contains(&differences.len()) {
         verdict.add_not_tested(format!(
             "{} inputs of the control runs were not stored, so the last outputs cannot be compared",

@@ -122,7 +122,8 @@ pub(super) fn check(comparison: &Comparison<'_>, sums: &[Sum], verdict: &mut Pip
     };
     let excused = comparison.excused_inputs();
     if excused > 0 && best.sum.millionths_per_input.is_some() {
-        // Only these show whether the excused inputs explain all that is missing.
+        // Only a sum to which every input adds the same can be converted to a number of inputs, and so show
+        // whether the excused inputs explain all that is missing.
         low.retain(|low| low.sum.millionths_per_input.is_some());
     }
     let loss = low.iter().find(|low| low.exceeds(excused));

@@ -17,7 +17,8 @@ use crate::{Facts, Input};
 pub(in crate::app) enum Matching {
     /// They have its id.
     ById,
-    /// They have no id, but every input has some effect on them. No request before its fetch can have that.
+    /// They have no id, but every input affects them. The first Produce request after the fetch of an input
+    /// is then the earliest that can have its output.
     ByTime,
 }
 
@@ -48,11 +49,11 @@ fn reflects_every_input(control_runs: &ControlRuns) -> bool {
     }
 }
 
-/// When all outputs of an input had got so far. It is `u64::MAX` if they never did.
+/// When the outputs of one input were complete. A time is `u64::MAX` if they never were.
 pub(super) struct Completion {
-    /// They may have reached a broker.
+    /// When all of them may have reached a broker.
     pub forwarded_ns: u64,
-    /// The application could take them to be stored.
+    /// When the application could take all of them to be stored.
     pub trusted_ns: u64,
 }
 

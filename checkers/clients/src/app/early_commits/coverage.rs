@@ -15,7 +15,8 @@ pub const EARLY_COMMIT_COUNT: &str = "early_commit_count";
 /// The count that it also has if instances exited at such a moment.
 pub const EARLY_CRASH_COUNT: &str = "early_crash_count";
 
-/// `verdict` must already have the findings of all outputs.
+/// Reports the early commits, and whether a crash hit one. `verdict` must already have the findings of all
+/// outputs.
 pub(in crate::app) fn report(
     facts: &Facts<'_>,
     early: &EarlyCommits,
@@ -50,8 +51,9 @@ fn describe(early: &EarlyCommits) -> String {
     )
 }
 
-/// Keeps a run from passing if its crashes should have hit an early commit. Another scenario is about
-/// something else, so an audit decides that from all of its runs.
+/// Keeps a run from passing if its crashes were aimed at an early commit or were random, and none hit one. A
+/// run with any other scenario tests something else and can pass. An audit then decides from all of its runs
+/// whether early commits were tested.
 fn report_missed(facts: &Facts<'_>, early: &EarlyCommits, verdict: &mut PipelineVerdict) {
     let was_expected = facts
         .control_runs()
@@ -69,7 +71,8 @@ fn report_missed(facts: &Facts<'_>, early: &EarlyCommits, verdict: &mut Pipeline
         |fault: &FaultWindow| fault.description.stops_node() && facts.hits_instance(fault);
     let has_random_faults = facts.header.fault_goal.is_some();
     if facts.faults().any(is_aimed) {
-        // The count makes an audit repeat the run. If they were expected, the search was already long.
+        // An audit repeats a run that missed its aim. That is not worthwhile if the control runs had early
+        // commits, because this run has then already waited a long time for one.
         if !was_expected {
             verdict.counts.insert(MISSED_COUNT, 1);
         }

@@ -40,7 +40,8 @@ pub(super) struct EarlyCommits {
     has_unfinished_newest: bool,
     /// The processes that exited after an early commit, and before the output had reached a broker.
     crashed: BTreeSet<InstanceProcessId>,
-    /// The same for the commits of inputs that had been handed to another topic.
+    /// The processes that exited after committing an input that they had handed to another topic, and before
+    /// its output had reached a broker.
     crashed_after_handover: BTreeSet<InstanceProcessId>,
 }
 
@@ -97,14 +98,15 @@ impl EarlyCommits {
         self.all.len() as u64
     }
 
-    /// Returns the number of those that were early.
+    /// Returns the number of early commits.
     pub fn count(&self) -> u64 {
         self.early.len() as u64
     }
 
-    /// Returns the number of exits that hit one.
+    /// Returns the number of processes that exited between an early commit and the output that it had passed.
     pub fn crashes(&self) -> u64 {
-        // A changelog is read only after a crash, so in other runs the same commits count as early.
+        // A changelog is read only after a crash. In a run with a crash its inputs therefore count as handed
+        // over, while the same commits are early in any other run. The crash must count as a test of those.
         if self.early.is_empty() {
             self.crashed_after_handover.len() as u64
         } else {
@@ -112,8 +114,8 @@ impl EarlyCommits {
         }
     }
 
-    /// Returns whether there were some, and each had waited for the outputs of its newest input. Such an
-    /// application does wait, but overlooks the older inputs that other workers still have.
+    /// Returns whether there were early commits, and each had waited for the outputs of its newest input.
+    /// Such an application does wait, but overlooks the older inputs that other workers still have.
     pub fn are_out_of_order(&self) -> bool {
         !self.early.is_empty() && !self.has_unfinished_newest
     }

@@ -109,8 +109,8 @@ impl Expiries {
         self.livelock(calm_ns).is_some()
     }
 
-    /// Returns those two. One is not enough, because a consumer that remembers its work is faster the
-    /// second time.
+    /// Returns the expiries of a member after `calm_ns` and of one that took its place. One expiry is no
+    /// livelock, because a consumer that remembers its work is faster the second time.
     pub(super) fn livelock(&self, calm_ns: u64) -> Option<(&Expiry, &Expiry)> {
         let mut expired = self.expired.iter();
         let first = expired.find(|expiry| expiry.time_ns >= calm_ns)?;
@@ -125,7 +125,7 @@ impl Expiries {
         ms_to_ns(longest_ms.into()) * 5 / 4
     }
 
-    /// Returns whether a member has kept its partitions for longer than that, without a commit.
+    /// Returns whether a member has kept its partitions for [`Self::batch_limit_ns`] without a commit.
     pub fn has_outlasted_timeouts(&self, now_ns: u64) -> bool {
         self.owners.values().any(|owner| {
             let held_ns = now_ns.saturating_sub(owner.since_ns);

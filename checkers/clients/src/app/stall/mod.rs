@@ -314,7 +314,8 @@ impl<'f, 'h> StallFinder<'f, 'h> {
             if self.is_processed_unaided(plateau, calm) {
                 return None;
             }
-            // Then only the control runs show that processing would have led to a commit.
+            // The outputs have no times, so only the missing commit can show a stall. That requires control
+            // runs in which the application committed regularly.
             return self.commit_interval_ns().and(old.next());
         }
         let at_start = self.outputs_by(calm.from_ns.saturating_add(IN_FLIGHT_NS));

@@ -90,7 +90,8 @@ fn is_due(members: &BTreeMap<&str, Member<'_>>, name: &str, key: &str) -> bool {
     }
 }
 
-/// `is_mixed` says that some subscriber does not want `key`.
+/// Describes a wait for the partition `key`. `is_mixed` says that some subscriber does not want that
+/// partition.
 fn stall(
     shared: &Shared<'_>,
     waiter: &Member<'_>,

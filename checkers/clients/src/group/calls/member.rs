@@ -432,7 +432,8 @@ impl<'a> Member<'a> {
                 position.set_cause(cause, op);
                 let is_certain = op.kind == OpType::Ok && (is_early || position.has_delivered);
                 position.seek(starts, is_certain, op);
-                // Until a record arrives, such a library may be looking up an offset again.
+                // After a reset, the library has to look up an offset again. Until a record arrives, a
+                // library without `early_seek` may ignore a further seek.
                 if is_reset {
                     position.has_delivered = false;
                 }

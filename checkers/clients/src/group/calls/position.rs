@@ -242,7 +242,8 @@ impl<'a> Position<'a> {
         if self.starts.iter().chain(&restart).any(allows) || !shared.has_stable_offsets(key) {
             return None;
         }
-        // The first possibility of a reset is the offset that is out of range.
+        // After a reset, the first of `starts` is the offset that was out of range, which is not the likely
+        // one.
         let likely = if self.cause == CauseKind::AfterReset {
             self.starts.get(1)?
         } else {
