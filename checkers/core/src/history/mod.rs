@@ -7,9 +7,6 @@
 //! - Indices strictly increase, and times never decrease.
 
 use std::borrow::Cow;
-use std::sync::Arc;
-
-use self::request_log::RequestLog;
 
 pub mod calls;
 mod cleanup;
@@ -72,8 +69,6 @@ pub struct History {
     header: Option<Header>,
     ops: Vec<Op>,
     partner: Vec<u32>,
-    /// Parsed once and shared with each timeline, because it can be most of a history.
-    request_log: Option<Arc<RequestLog>>,
     /// The source line of each operation. Empty if the history was not parsed from a file.
     lines: Vec<u32>,
     clamped: Vec<ClampedTime>,
@@ -123,7 +118,6 @@ impl History {
         let paired = validate::pair(header.as_ref(), &ops);
         let mut history = Self {
             header,
-            request_log: RequestLog::read(&ops).map(Arc::new),
             ops,
             partner: Vec::new(),
             lines,
@@ -158,7 +152,6 @@ impl History {
     /// Returns a copy with rewritten operations, which must keep their positions and pairing.
     pub fn with_ops(&self, ops: Vec<Op>) -> Self {
         Self {
-            request_log: RequestLog::read(&ops).map(Arc::new),
             ops,
             header: self.header.clone(),
             partner: self.partner.clone(),
@@ -177,7 +170,6 @@ impl History {
         let ops = Vec::from_iter(selected.clone().map(|at| self.ops[at].clone()));
         Self {
             header: self.header.clone(),
-            request_log: RequestLog::read(&ops).map(Arc::new),
             ops,
             partner: selected
                 .clone()
@@ -208,13 +200,6 @@ impl History {
     /// Returns the well-formed observations of one type with their events, in recorded order.
     pub fn observations<T: Observation>(&self) -> impl DoubleEndedIterator<Item = (&Op, T)> {
         self.ops.iter().filter_map(|op| Some((op, T::from_op(op)?)))
-    }
-
-    /// Returns the request log. `None` means that no requests were recorded, and not that none were sent.
-    /// A run with a request log has at least one event, unless it was cut short. Checkers use the
-    /// [index](crate::timeline::Requests) of the log instead.
-    pub fn request_log(&self) -> Option<&Arc<RequestLog>> {
-        self.request_log.as_ref()
     }
 
     /// Returns the event with which the run entered `phase`, if it did.

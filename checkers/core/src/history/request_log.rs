@@ -29,7 +29,10 @@ observations! {
 
 impl RequestLog {
     /// Joins the events among `ops`, if there are any. A malformed event is a gap in the log.
-    pub(super) fn read(ops: &[Op]) -> Option<Self> {
+    ///
+    /// A run with a request log has at least one such event, unless it was cut short. Checkers use the
+    /// [index](crate::timeline::Requests) of the log instead.
+    pub fn read(ops: &[Op]) -> Option<Self> {
         let mut events = ops.iter().filter(|op| Self::is(op)).peekable();
         events.peek()?;
         let mut log = Self::default();

@@ -12,6 +12,7 @@ use crate::history::events::{
     LogEnd, MemberChange, Membership, NodePoll, NodeStart, Phase, PhaseStart, ReplicaPoll,
     TopicChange, Unchecked, topic_of,
 };
+use crate::history::request_log::RequestLog;
 use crate::history::{Header, History, Observation, Op, Process};
 
 impl Timeline {
@@ -23,7 +24,9 @@ impl Timeline {
         }
         let timeline = &mut builder.timeline;
         timeline.members = Members::new(history);
-        timeline.requests = Requests::new(history, &timeline.instances);
+        if builder.has_request_log {
+            timeline.requests = Requests::new(history, &timeline.instances);
+        }
         backdate_request_faults(&mut builder.faults.windows, &timeline.requests);
         builder.finish(history.header())
     }
@@ -40,6 +43,8 @@ pub struct TimelineBuilder {
     /// Whether to leave out everything that grows with the number of polls.
     is_bounded: bool,
     have_clients_stopped: bool,
+    /// Whether any event has requests. If none has, the history need not be searched for them again.
+    has_request_log: bool,
     /// The ids of the brokers that were seen to hold a replica.
     holders: BTreeSet<i64>,
 }
@@ -83,6 +88,7 @@ impl TimelineBuilder {
             self.timeline.instances.observe(op);
             self.timeline.group.observe(op);
         }
+        self.has_request_log |= RequestLog::is(op);
         self.timeline.is_from_proxy |= LogEnd::is(op) || Unchecked::is(op);
         if let Some(start) = NodeStart::from_op(op) {
             self.end_terms_of(&start.node, op.time);

@@ -1,9 +1,7 @@
 //! The requests that the proxy saw, each with the process that sent it and what that process learned.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::ops::{Deref, RangeInclusive};
-use std::sync::Arc;
 
 use super::instances::{InstanceProcessId, Instances};
 use crate::history::request_log::{Api, Request, RequestLog};
@@ -29,7 +27,7 @@ pub struct Requests {
 }
 
 /// An entry of the request log, with what the rest of the history adds. It dereferences to the entry.
-#[derive(Clone)]
+#[derive(Debug, Clone)]
 pub struct SentRequest {
     /// Its position in [`Requests`].
     pub position: usize,
@@ -38,13 +36,12 @@ pub struct SentRequest {
     /// When its sender could conclude that it had succeeded, from its own acknowledgment or from that of a
     /// later batch.
     pub confirmed_ns: Option<u64>,
-    /// The log can be most of a history, so the timeline shares it instead of copying its entries.
-    log: Arc<RequestLog>,
+    entry: Request,
 }
 
 impl Requests {
     pub(super) fn new(history: &History, instances: &Instances) -> Self {
-        let Some(log) = history.request_log() else {
+        let Some(log) = RequestLog::read(history.ops()) else {
             return Self::default();
         };
         let names = history.header().map_or(&[][..], |header| &header.instances);
@@ -59,14 +56,15 @@ impl Requests {
             };
             Some(instances.sender(instance, request.sent_ns)?.id)
         };
-        let entries = log.requests.iter().zip(confirmations_ns(&log.requests));
+        let confirmations_ns = confirmations_ns(&log.requests);
+        let entries = log.requests.into_iter().zip(confirmations_ns);
         let all = entries
             .enumerate()
-            .map(|(position, (request, confirmed_ns))| SentRequest {
+            .map(|(position, (entry, confirmed_ns))| SentRequest {
                 position,
-                process: sender(request).unwrap_or(InstanceProcessId::UNKNOWN),
+                process: sender(&entry).unwrap_or(InstanceProcessId::UNKNOWN),
                 confirmed_ns,
-                log: Arc::clone(log),
+                entry,
             });
         Self {
             all: all.collect(),
@@ -161,18 +159,7 @@ impl Deref for SentRequest {
     type Target = Request;
 
     fn deref(&self) -> &Request {
-        &self.log.requests[self.position]
-    }
-}
-
-/// A derived implementation would print the whole log for each request.
-impl fmt::Debug for SentRequest {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("SentRequest")
-            .field("process", &self.process)
-            .field("confirmed_ns", &self.confirmed_ns)
-            .field("request", &**self)
-            .finish()
+        &self.entry
     }
 }
 

@@ -221,7 +221,7 @@ fn read(requests: LatestRequests) -> RequestLog {
         op.index = index;
     }
     let history = History::new(None, ops).unwrap();
-    RequestLog::clone(history.request_log().unwrap())
+    RequestLog::read(history.ops()).unwrap()
 }
 
 /// A proxy with one armed fault.
