@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers_clients::library_causes::{self, ExampleFinding};
 use plimsoll_checkers_core::coverage::NotTested;
-use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::finding::{Anomaly, Finding, Property};
 use plimsoll_checkers_core::history::{History, Model};
 use plimsoll_checkers_core::measures::{Latency, Outages};
 use plimsoll_checkers_core::timeline::Timeline;
@@ -51,7 +51,7 @@ impl AnyVerdict {
         let mut verdict = ModelVerdict::named(Model::Custom, checker);
         verdict.counts.insert("examined_count", ops_examined as u64);
         for finding in findings {
-            if finding.anomaly.is_about_progress() && !finding.is_permitted() {
+            if finding.anomaly.has(Property::AboutProgress) && !finding.is_permitted() {
                 verdict
                     .add_not_tested(format!("{checker}: progress stopped ({})", finding.anomaly));
             }

@@ -45,7 +45,9 @@ pub use checker::{
 pub use plimsoll_checkers_clients as clients;
 pub use plimsoll_checkers_core::cause::{Cause, CauseKind, CauseSummary, Component, LossCause};
 pub use plimsoll_checkers_core::coverage::{Conclusion, Coverage, NotTested, missing_features};
-pub use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted, Recommendation};
+pub use plimsoll_checkers_core::finding::{
+    Anomaly, Decision, Effect, Family, Finding, Permitted, Property, Recommendation,
+};
 pub use plimsoll_checkers_core::history::{DataLoss, FaultAction, FaultDescription, FaultEffect};
 pub use plimsoll_checkers_core::measures::{Latency, MIN_OUTAGE_NS, PartitionOutages, Spans};
 pub use plimsoll_checkers_core::statistics::{and_list, quantile, with_separators};

@@ -57,5 +57,6 @@ pub mod history;
 pub mod measures;
 pub mod precedence_graph;
 pub mod statistics;
+mod table;
 pub mod timeline;
 pub mod verdict;

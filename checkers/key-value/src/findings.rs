@@ -89,10 +89,10 @@ impl FindingCollector {
         }
     }
 
-    /// Returns the total number of findings of these anomalies.
-    pub fn count(&self, anomalies: &[Anomaly]) -> u64 {
+    /// Returns the total number of findings of the anomalies that `is_selected` accepts.
+    pub fn count(&self, is_selected: impl Fn(Anomaly) -> bool) -> u64 {
         let counts = self.counts.iter();
-        let counts = counts.filter(|((anomaly, _), _)| anomalies.contains(anomaly));
+        let counts = counts.filter(|((anomaly, _), _)| is_selected(*anomaly));
         counts.map(|(_, count)| count).sum()
     }
 }

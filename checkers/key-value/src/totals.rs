@@ -38,7 +38,9 @@ pub(super) fn measure(
         unverified: None,
         loss_permitted: permits_loss,
         duplicates: measured(
-            analysis.findings.count(&[Anomaly::Duplicate]),
+            analysis
+                .findings
+                .count(|anomaly| anomaly == Anomaly::Duplicate),
             shows_duplicates,
         ),
         stale_reads: measured(analysis.stale.len() as u64, has_reads),

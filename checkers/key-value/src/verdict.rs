@@ -7,7 +7,9 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::{Cause, CauseKind, Component, LossCause};
 use plimsoll_checkers_core::coverage::{NotTested, UNRELIABLE_RUN, harness_failure, stopped};
-use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted, Recommendation};
+use plimsoll_checkers_core::finding::{
+    Anomaly, Decision, Finding, Permitted, Property, Recommendation,
+};
 use plimsoll_checkers_core::guarantees::{GuaranteedLevel, Store, StoreGuarantees};
 use plimsoll_checkers_core::history::Model;
 use plimsoll_checkers_core::verdict::{Counts, Level, Verdict};
@@ -23,14 +25,11 @@ use super::{
     not_tested, totals,
 };
 
-/// Anomalies that rule out every level above eventual consistency.
-const BREAK_EVERY_LEVEL: [Anomaly; 5] = [
-    Anomaly::LostWrite,
-    Anomaly::LostUpdate,
-    Anomaly::PhantomRead,
-    Anomaly::G1a,
-    Anomaly::Duplicate,
-];
+/// Returns whether `anomaly` rules out every level above eventual consistency.
+fn breaks_every_level(anomaly: Anomaly) -> bool {
+    // A log can have a record twice, but a set cannot.
+    anomaly.has(Property::RefutesEveryOrder) || anomaly == Anomaly::Duplicate
+}
 
 /// The convergence, staleness and availability of a run.
 pub(super) struct Measurements {
@@ -91,7 +90,7 @@ pub(super) fn check(
 ) -> StoreVerdict {
     let guarantees = store.guarantees;
     let data_state = DataState {
-        is_corrupt: analysis.findings.count(&BREAK_EVERY_LEVEL) > 0,
+        is_corrupt: analysis.findings.count(breaks_every_level) > 0,
         agreed: measured.convergence.agreed,
     };
     for consistency in analysis.levels.values_mut() {
@@ -244,12 +243,7 @@ fn counts(indexed: &HistoryIndex<'_>, analysis: &Analysis) -> Counts {
             "read_fail_count",
             count(true, None) - count(true, Some(AccessOutcome::Ok)),
         ),
-        (
-            "lost_count",
-            analysis
-                .findings
-                .count(&[Anomaly::LostWrite, Anomaly::LostUpdate]),
-        ),
+        ("lost_count", analysis.findings.count(is_loss)),
         ("gone_count", analysis.lost),
         ("stale_count", analysis.stale.len() as u64),
         ("keys_count", indexed.keys.len() as u64),

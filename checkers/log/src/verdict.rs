@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 
-use plimsoll_checkers_core::finding::{Anomaly, Finding, LISTED_IN_JSON, Permitted};
+use plimsoll_checkers_core::finding::{Anomaly, Family, Finding, LISTED_IN_JSON, Permitted};
 use plimsoll_checkers_core::guarantees::{Guarantees, SaferSettings, Scope};
 use plimsoll_checkers_core::history::events::TopicsFollowed;
 use plimsoll_checkers_core::verdict::{Counts, Totals, Verdict, measured};
 use serde::Serialize;
 
-use crate::anomalies::{CHECKS, changing_topics};
+use crate::anomalies::CHECKS;
 use crate::causes::Decisions;
 use crate::check_result::Findings;
 use crate::consistency::Consistency;
@@ -55,6 +55,15 @@ pub struct LogDetail {
 pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> LogVerdict {
     let decisions = Decisions::new(&mut findings, guarantees);
     let checked = checked_anomalies(&decisions, guarantees, &findings);
+    let families = [
+        findings
+            .has_changing_topics
+            .then_some(Family::ChangingTopics),
+        findings
+            .other_topics
+            .is_some()
+            .then_some(Family::WatchedTopics),
+    ];
     let mut not_tested = findings.not_tested;
     not_tested.extend(findings.not_tested_by_watch);
     let mut affected_topics = Vec::new();
@@ -78,6 +87,9 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> LogVerdict {
     });
     for (anomaly, definition) in checked {
         verdict.checked(anomaly, definition);
+    }
+    for family in families.into_iter().flatten() {
+        verdict.checked_family(family);
     }
     verdict.findings = decisions.listed;
     for ((anomaly, permitted), count) in decisions.counts {
@@ -178,12 +190,5 @@ fn checked_anomalies(
         _ => true,
     };
     let checks = CHECKS.iter().filter(|check| applies(check.anomaly));
-    let mut checked = Vec::from_iter(checks.map(|check| (check.anomaly, check.definition)));
-    if findings.has_changing_topics {
-        checked.extend(changing_topics::ANOMALIES);
-    }
-    if findings.other_topics.is_some() {
-        checked.extend(other_topics::ANOMALIES);
-    }
-    checked
+    Vec::from_iter(checks.map(|check| (check.anomaly, check.definition)))
 }

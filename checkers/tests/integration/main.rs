@@ -19,6 +19,7 @@ mod oracle;
 mod planted_faults;
 mod planted_objects;
 mod purity;
+mod reference_pages;
 mod rng;
 mod sample_size;
 mod search_oracle;

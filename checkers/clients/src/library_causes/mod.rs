@@ -21,7 +21,7 @@ mod transactions;
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::cause::{Cause, CauseKind, Component};
-use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::finding::{Anomaly, Finding, Property};
 use plimsoll_checkers_core::history::events::InstanceExit;
 use plimsoll_checkers_core::history::{History, Model, Observation};
 use plimsoll_checkers_core::timeline::Timeline;
@@ -38,18 +38,6 @@ pub use self::calls::CitedCall;
 pub use self::excerpt::CitedRequest;
 pub use self::stall::scenario_stall;
 use plimsoll_checkers_core::finding::Recommendation;
-
-/// The anomalies that a lost or duplicated record causes, because it seems to be in the wrong place.
-const DISPLACEMENTS: [Anomaly; 8] = [
-    Anomaly::InconsistentOffsets,
-    Anomaly::ProducerOrder,
-    Anomaly::RealtimeOrder,
-    Anomaly::ReadYourWrites,
-    Anomaly::MonotonicWrites,
-    Anomaly::WritesFollowReads,
-    Anomaly::NonmonotonicSend,
-    Anomaly::StaleRead,
-];
 
 /// The first violation with some anomaly, cause and responsible component.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -290,7 +278,8 @@ fn distinct(mut violations: Vec<Finding>) -> Vec<Finding> {
         let is_displaced =
             |value: &i64| lost_or_duplicated.contains(&(finding.key.clone(), *value));
         finding.cause.kind == CauseKind::Consequence
-            || (DISPLACEMENTS.contains(&finding.anomaly) && finding.values.iter().any(is_displaced))
+            || (finding.anomaly.has(Property::FollowsMisplacedRecord)
+                && finding.values.iter().any(is_displaced))
     };
     if !violations.iter().all(is_consequence) {
         violations.retain(|finding| !is_consequence(finding));

@@ -7,35 +7,13 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::{CauseKind, Component};
-use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::finding::{Anomaly, Family, Finding};
 use plimsoll_checkers_core::history::pipeline::{TableRead, TableWrite};
 use plimsoll_checkers_core::history::{DataLoss, HistoryError, Outcome};
 use plimsoll_checkers_core::verdict::Unit;
 
 use crate::{Facts, Observed, PipelineVerdict};
 
-const DEFINITIONS: [(Anomaly, &str); 5] = [
-    (
-        Anomaly::ResurrectedKey,
-        "a replica has a value for a deleted key",
-    ),
-    (
-        Anomaly::AbortedValue,
-        "a replica's latest value of a key was aborted",
-    ),
-    (
-        Anomaly::StaleValue,
-        "a replica lacks the last committed value of a key",
-    ),
-    (
-        Anomaly::DivergentTable,
-        "replicas disagree on whether a write took effect",
-    ),
-    (
-        Anomaly::BlockedReplica,
-        "a transaction has ended on one replica, but not on another",
-    ),
-];
 const EVIDENCE: &str = "plimsoll's own client read this from the replica twice. The topic has delete.retention.ms=1000; by default, a replica must be away for a day to miss a tombstone or a marker.";
 
 type Write<'h> = Observed<'h, TableWrite>;
@@ -52,9 +30,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
         verdict.add_not_tested(format!("the compacted topic was not checked: {reason}"));
         return Ok(());
     }
-    for (name, definition) in DEFINITIONS {
-        verdict.checked(name, definition);
-    }
+    verdict.checked_family(Family::CompactedTopics);
     let removed = reads.iter().map(|read| read.removed_tombstones).max();
     verdict.metric("tombstones removed", removed, Unit::Count);
     if removed == Some(0) {

@@ -11,10 +11,9 @@ mod inputs;
 mod kind;
 mod loss;
 mod practices;
-mod recommendation;
 
 pub use component::{Cause, Component};
 pub use inputs::{CauseSummary, Life, LifeEvent, LogExcerpt, Step};
-pub use kind::CauseKind;
+pub use kind::{CauseFamily, CauseKind};
 pub use loss::{LossCause, MissingRecord, OffsetState, Quorum};
 pub use practices::{Practice, Practices};

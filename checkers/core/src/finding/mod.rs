@@ -9,7 +9,7 @@ mod occurrence;
 mod permitted;
 mod recommendation;
 
-pub use anomaly::Anomaly;
+pub use anomaly::{Anomaly, Effect, Family, Property};
 pub use occurrence::{Details, Finding, LISTED_IN_JSON, serialize_first};
 pub use permitted::{Decision, Permitted};
 pub use recommendation::Recommendation;

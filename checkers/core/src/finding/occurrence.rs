@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::recommendation::write_with_text;
-use super::{Anomaly, Decision, Permitted, Recommendation};
+use super::{Anomaly, Decision, Permitted, Property, Recommendation};
 use crate::cause::{Cause, CauseKind, Component};
 use crate::guarantees::Scope;
 use crate::history::words::RecordValue;
@@ -238,7 +238,7 @@ impl Finding {
 
     /// Returns whether it makes the verdict invalid.
     pub fn is_violation(&self) -> bool {
-        self.permitted == Permitted::No && !self.anomaly.is_about_progress()
+        self.permitted == Permitted::No && !self.anomaly.has(Property::AboutProgress)
     }
 }
 

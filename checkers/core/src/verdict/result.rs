@@ -8,7 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Counts, Totals, Validity};
 use crate::coverage::{Conclusion, NotTested};
-use crate::finding::{Anomaly, Finding, LISTED_IN_JSON, Permitted, serialize_first};
+use crate::finding::{
+    Anomaly, Family, Finding, LISTED_IN_JSON, Permitted, Property, serialize_first,
+};
 use crate::measures::Outages;
 
 /// The result of checking for one anomaly.
@@ -154,7 +156,7 @@ impl<D> Verdict<D> {
     }
 
     /// Declares that `anomaly` is checked, so that reports list it even without a finding.
-    pub fn checked(&mut self, anomaly: Anomaly, definition: &'static str) {
+    pub fn checked(&mut self, anomaly: Anomaly, definition: impl Into<Cow<'static, str>>) {
         match self.summary_of(anomaly) {
             Some(summary) => summary.definition = definition.into(),
             None => self.checked_anomalies.push(AnomalySummary {
@@ -163,6 +165,18 @@ impl<D> Verdict<D> {
                 found: 0,
                 violations: 0,
             }),
+        }
+    }
+
+    /// Declares that every anomaly of `family` is checked, with the definition that its row has.
+    pub fn checked_family(&mut self, family: Family) {
+        for anomaly in family.anomalies() {
+            let sentence = anomaly.description().unwrap_or_default();
+            let mut definition = sentence.trim_end_matches('.').to_owned();
+            if let Some(initial) = definition.get_mut(..1) {
+                initial.make_ascii_lowercase();
+            }
+            self.checked(anomaly, definition);
         }
     }
 
@@ -178,7 +192,7 @@ impl<D> Verdict<D> {
     ///
     /// If they are undecided, the checker must also say that this was not tested.
     pub fn count_findings(&mut self, anomaly: Anomaly, permitted: Permitted, count: u64) {
-        let are_violations = permitted == Permitted::No && !anomaly.is_about_progress();
+        let are_violations = permitted == Permitted::No && !anomaly.has(Property::AboutProgress);
         *self.anomaly_counts.entry(anomaly).or_insert(0) += count;
         if let Some(summary) = self.summary_of(anomaly) {
             summary.found += count;

@@ -18,30 +18,6 @@ use crate::anomalies::FindingSink;
 /// Brokers measure age by the wall clock, and the harness records an event some time after it happens.
 const TOLERANCE_MS: u64 = 1000;
 
-/// The name and definition of each anomaly.
-pub(crate) const ANOMALIES: [(Anomaly, &str); 5] = [
-    (
-        Anomaly::ChangedTopicLoss,
-        "an acknowledged record is not in its new topic",
-    ),
-    (
-        Anomaly::ChangedTopicDuplicate,
-        "a record appears twice in a new topic",
-    ),
-    (
-        Anomaly::ChangedTopicOrder,
-        "a new topic has a producer's records out of order",
-    ),
-    (
-        Anomaly::MisplacedRecord,
-        "a new topic has a record that was not sent to it",
-    ),
-    (
-        Anomaly::StuckProducer,
-        "a producer cannot write to a recreated topic",
-    ),
-];
-
 /// The last event of each send, by the record's number.
 type Writes<'h> = BTreeMap<i64, (&'h Op, TopicWrite)>;
 

@@ -7,25 +7,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::cause::Component::{Broker, Client, Configuration, Unknown};
 use plimsoll_checkers_core::cause::{Cause, CauseKind, LossCause};
-use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted};
+use plimsoll_checkers_core::finding::{Anomaly, Decision, Family, Finding, Permitted, Property};
 use plimsoll_checkers_core::guarantees::{Guarantees, Scope};
 use plimsoll_checkers_core::history::{DataLoss, Outcome};
 use plimsoll_checkers_core::timeline::FaultWindow;
 
 use super::batches;
-use crate::anomalies::{changing_topics, client_crash};
+use crate::anomalies::client_crash;
 use crate::facts::Facts;
 use crate::facts::copies::{self, Copies, StoredCopy};
 use crate::facts::records::Send;
 use crate::watch::other_topics::explain_disk_loss;
-
-/// Anomalies that some Kafka configuration permits.
-const CONFIGURABLE: [Anomaly; 4] = [
-    Anomaly::LostWrite,
-    Anomaly::VanishedRead,
-    Anomaly::InconsistentOffsets,
-    Anomaly::Duplicate,
-];
 
 /// The sender and the stored batches of the records that findings refer to.
 #[derive(Debug, Clone, Default)]
@@ -130,7 +122,7 @@ impl ComponentEvidence {
             Permitted::Undecided if is_explained => return Unknown.because(&decision.reason),
             _ => {}
         }
-        if self.lacks_volume && CONFIGURABLE.contains(&finding.anomaly) {
+        if self.lacks_volume && finding.anomaly.has(Property::Configurable) {
             return Configuration
                 .because("A container was replaced, and its data directory was not on a volume.");
         }
@@ -140,7 +132,7 @@ impl ComponentEvidence {
         if self.sender == Sender::Unrecorded {
             return Cause::for_third_party_history();
         }
-        if guarantees.settings.is_none() && CONFIGURABLE.contains(&finding.anomaly) {
+        if guarantees.settings.is_none() && finding.anomaly.has(Property::Configurable) {
             return Unknown.because(
                 "The history does not record the settings, and some settings permit this.",
             );
@@ -222,8 +214,7 @@ impl ComponentEvidence {
 
 /// Explains why no observer can name the component for `anomaly`, if that is so.
 fn why_no_component(anomaly: Anomaly) -> Option<&'static str> {
-    let mut of_changing_topics = changing_topics::ANOMALIES.iter();
-    if of_changing_topics.any(|&(other, _)| other == anomaly) {
+    if anomaly.family() == Some(Family::ChangingTopics) {
         return Some(
             "This depends on the client's delivery reports. Its log may show what it knew about the topic.",
         );

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::{CauseKind, LossCause, MissingRecord, OffsetState};
-use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted};
+use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted, Property};
 use plimsoll_checkers_core::guarantees::{FaultClasses, Guarantees, Scope, Settings};
 use plimsoll_checkers_core::timeline::Timeline;
 
@@ -15,17 +15,6 @@ use crate::measures::{LostRecord, Measures};
 /// A send that took this long may have timed out and been retried without any fault.
 const SLOW_SEND_NS: u64 = 1_000_000_000;
 const UNREAD_LOG: &str = "The partition has no complete final read, so the earlier record may have been lost, and its offset used again.";
-/// The anomalies that follow when the logs of two replicas no longer match.
-const NEED_MATCHING_LOGS: [Anomaly; 8] = [
-    Anomaly::DivergentReplicas,
-    Anomaly::NeverConverged,
-    Anomaly::RealtimeOrder,
-    Anomaly::NonmonotonicSend,
-    Anomaly::MonotonicReads,
-    Anomaly::MonotonicWrites,
-    Anomaly::ReadYourWrites,
-    Anomaly::WritesFollowReads,
-];
 
 /// The observations that decide whether a failure explains each finding.
 #[derive(Debug, Clone, Default)]
@@ -256,7 +245,7 @@ impl Rules<'_> {
 
     /// Returns an undecided cause if a Raft majority may have lost data, so that logs need not match.
     fn possible_log_mismatch(&self, finding: &Finding) -> Option<LossCause> {
-        if !NEED_MATCHING_LOGS.contains(&finding.anomaly) {
+        if !finding.anomaly.has(Property::FollowsDivergence) {
             return None;
         }
         self.evidence
@@ -337,7 +326,7 @@ impl Rules<'_> {
 /// the settings permit. Only a final read tells that from a reordering.
 fn may_follow_from_permitted_loss(guarantees: &Guarantees, finding: &Finding) -> bool {
     finding.scope == Scope::Unconfirmed
-        && NEED_MATCHING_LOGS.contains(&finding.anomaly)
+        && finding.anomaly.has(Property::FollowsDivergence)
         && guarantees.permits(Anomaly::LostWrite, Scope::Any).is_some()
 }
 

@@ -9,28 +9,13 @@ mod sequential;
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::finding::{Finding, Property};
 use plimsoll_checkers_core::timeline::FaultWindow;
 use plimsoll_checkers_core::verdict::{Level, SessionGuarantee};
 use serde::Serialize;
 
 use crate::anomalies::session_pairs;
 use crate::facts::Facts;
-
-/// Anomalies that no order of the operations can explain.
-const STRUCTURAL: [Anomaly; 11] = [
-    Anomaly::LostWrite,
-    Anomaly::VanishedRead,
-    Anomaly::PhantomRead,
-    Anomaly::G1a,
-    Anomaly::DivergentReplicas,
-    Anomaly::NeverConverged,
-    Anomaly::InconsistentOffsets,
-    Anomaly::PollSkip,
-    Anomaly::IntPollSkip,
-    Anomaly::IntNonmonotonicPoll,
-    Anomaly::IntNonmonotonicSend,
-];
 
 /// The consistency observed in a run.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -49,7 +34,7 @@ pub(crate) fn measure(facts: &Facts<'_>, findings: &[Finding]) -> Consistency {
     let refutable_reads = refutable_reads(facts);
     let structural = findings
         .iter()
-        .any(|finding| STRUCTURAL.contains(&finding.anomaly));
+        .any(|finding| finding.anomaly.has(Property::RefutesEveryOrder));
     let session_guarantees = check_sessions(facts);
     let settled = facts
         .settled
@@ -83,15 +68,7 @@ pub(crate) fn measure(facts: &Facts<'_>, findings: &[Finding]) -> Consistency {
 }
 
 fn eventual_or_none(convergence_ms: Option<u64>, findings: &[Finding]) -> Level {
-    let disagree = |finding: &Finding| {
-        matches!(
-            finding.anomaly,
-            Anomaly::DivergentReplicas
-                | Anomaly::NeverConverged
-                | Anomaly::NotRecovered
-                | Anomaly::FailedRestart
-        )
-    };
+    let disagree = |finding: &Finding| finding.anomaly.has(Property::RefutesConvergence);
     if convergence_ms.is_some() && !findings.iter().any(disagree) {
         Level::Eventual
     } else {

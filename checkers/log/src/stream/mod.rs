@@ -39,7 +39,7 @@ mod watermarks;
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers_core::finding::Anomaly;
+use plimsoll_checkers_core::finding::{Anomaly, Property};
 use plimsoll_checkers_core::timeline::TimelineBuilder;
 
 pub use event::{Event, EventKind, FetchResponse};
@@ -171,16 +171,10 @@ impl LogStream {
         // A permitted loss leads to reused offsets, which only the full checker can distinguish
         // from most violations.
         if guarantees.permits(Anomaly::LostWrite, Scope::Any).is_some() {
-            let unrelated_to_loss = [
-                Anomaly::PhantomRead,
-                Anomaly::G1a,
-                Anomaly::TwoLeaders,
-                Anomaly::IntNonmonotonicPoll,
-            ];
             return self.suspicions.iter().find(|suspicion| {
                 suspicion
                     .anomaly
-                    .is_some_and(|anomaly| unrelated_to_loss.contains(&anomaly))
+                    .is_some_and(|anomaly| anomaly.has(Property::UnrelatedToLoss))
             });
         }
         self.suspicions.iter().find(|suspicion| {

@@ -7,7 +7,8 @@
 
 use std::fmt;
 
-use plimsoll_checkers::{Anomaly, AnyVerdict, Validity};
+pub use plimsoll_checkers::Effect;
+use plimsoll_checkers::{AnyVerdict, Validity};
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -24,88 +25,6 @@ pub enum Status {
     Invalid,
     /// The result is inconclusive.
     Unknown,
-}
-
-/// What happened, in one word. The variants are ordered from the most to the least severe.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Effect {
-    /// Records, writes or inputs were lost.
-    Loss,
-    /// Writes or reads did not resume while a fault lasted.
-    Outage,
-    /// Records or outputs appeared more than once.
-    Duplicates,
-    /// Records or outputs appeared in the wrong order.
-    Reordering,
-    /// Any other anomaly, such as a stale read.
-    Anomaly,
-}
-
-impl Effect {
-    /// Every effect, the most severe first.
-    pub const ALL: [Self; 5] = [
-        Self::Loss,
-        Self::Outage,
-        Self::Duplicates,
-        Self::Reordering,
-        Self::Anomaly,
-    ];
-
-    /// Returns the effect of a finding of `anomaly`.
-    pub fn of(anomaly: Anomaly) -> Self {
-        match anomaly {
-            Anomaly::LostWrite
-            | Anomaly::LostUpdate
-            | Anomaly::LostInput
-            | Anomaly::SkippedRecord
-            | Anomaly::ChangedTopicLoss
-            | Anomaly::LogTruncation
-            | Anomaly::VanishedTopic
-            | Anomaly::UnreadRecords
-            | Anomaly::RemovedRecords
-            | Anomaly::ForwardReset
-            | Anomaly::LostTail
-            | Anomaly::MirrorHole
-            | Anomaly::SourceGap
-            | Anomaly::SilentGap
-            | Anomaly::LostInPrimary
-            | Anomaly::LostInBackup
-            | Anomaly::PermittedLossOneNode
-            | Anomaly::PermittedLossSeveralNodes
-            | Anomaly::StrictLoss => Self::Loss,
-            Anomaly::WriteOutage | Anomaly::RefusedWrites | Anomaly::StalledGroup => Self::Outage,
-            Anomaly::Duplicate
-            | Anomaly::BackwardReset
-            | Anomaly::ChangedTopicDuplicate
-            | Anomaly::DuplicateOutput
-            | Anomaly::Redelivery => Self::Duplicates,
-            Anomaly::ProducerOrder
-            | Anomaly::RealtimeOrder
-            | Anomaly::MonotonicWrites
-            | Anomaly::WritesFollowReads
-            | Anomaly::NonmonotonicSend
-            | Anomaly::IntNonmonotonicSend
-            | Anomaly::ChangedTopicOrder
-            | Anomaly::ReorderedOutput
-            | Anomaly::SplitKey => Self::Reordering,
-            _ => Self::Anomaly,
-        }
-    }
-
-    /// Returns the most severe effect of `anomalies`.
-    pub fn worst(anomalies: &[Anomaly]) -> Option<Self> {
-        anomalies.iter().copied().map(Self::of).min()
-    }
-
-    fn name(self) -> &'static str {
-        match self {
-            Self::Loss => "loss",
-            Self::Outage => "outage",
-            Self::Duplicates => "duplicates",
-            Self::Reordering => "reordering",
-            Self::Anomaly => "anomaly",
-        }
-    }
 }
 
 /// The result of a run or a campaign. The variants are ordered from the most to the least severe.
@@ -273,6 +192,8 @@ impl<'de> Deserialize<'de> for Outcome {
 
 #[cfg(test)]
 mod tests {
+    use plimsoll_checkers::Anomaly;
+
     use super::*;
 
     const PERMITTED_LOSS: Outcome = Outcome::Permitted(Effect::Loss);

@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 
 use plimsoll_checkers::guarantees::Guarantees;
-use plimsoll_checkers::{Anomaly, Finding, LossCause, StoredVerdict};
+use plimsoll_checkers::{Finding, LossCause, Property, StoredVerdict};
 use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_engine::duration::Duration;
 use plimsoll_nemesis::faults::FaultKind;
@@ -26,21 +26,6 @@ use super::record::{Record, ViolationSteps};
 use super::retention::RUNNING;
 use super::shared_servers::SharedServers;
 use plimsoll_driver::{ChildRun, SimulatedTest};
-
-/// The anomalies that are complete at the last event that they cite. Others may cite only the writes of
-/// records that a later fault lost, or the start of a stall.
-const IMMEDIATE: [Anomaly; 10] = [
-    Anomaly::ClientCrash,
-    Anomaly::CommitRegression,
-    Anomaly::NeedlessFailure,
-    Anomaly::NeedlessFatalError,
-    Anomaly::PositionRewind,
-    Anomaly::PositionSkip,
-    Anomaly::PrecommittedRead,
-    Anomaly::ReadAboveHw,
-    Anomaly::TwoLeaders,
-    Anomaly::UnownedPartition,
-];
 
 /// What the jobs of a soak share.
 pub(crate) struct Runner<'a> {
@@ -238,7 +223,7 @@ impl LogLosses {
 
 /// Returns the steps during which `violation` occurred.
 fn locate(violation: &Finding, scenario: &ScenarioMeasures) -> ViolationSteps {
-    let is_immediate = IMMEDIATE.contains(&violation.anomaly);
+    let is_immediate = violation.anomaly.has(Property::Immediate);
     let last_event = if is_immediate {
         violation.ops.iter().max()
     } else {
@@ -253,6 +238,8 @@ fn locate(violation: &Finding, scenario: &ScenarioMeasures) -> ViolationSteps {
 #[cfg(test)]
 #[test]
 fn a_violation_is_suspected_at_its_own_time_and_proven_by_its_last_event() {
+    use plimsoll_checkers::Anomaly;
+
     let scenario = serde_json::json!({
         "healthy_latency_ms": {}, "speed": [], "incident_ms": 0, "is_wipe_fatal": false, "active_ms": 0,
         "step_ends": {"1": [100, 10], "2": [200, 20], "3": [300, 30]},

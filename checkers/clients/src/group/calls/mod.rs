@@ -3,7 +3,6 @@
 //! Such members skip and repeat records on purpose, so the other checks of a group do not apply. Where
 //! correct libraries differ, the model holds every possible state, or the adapter declares an [`Ability`].
 
-mod anomalies;
 mod auto_commits;
 mod commits;
 mod liveness;
@@ -16,7 +15,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers_core::finding::Finding;
+use plimsoll_checkers_core::finding::{Anomaly, Family, Finding, Property};
 use plimsoll_checkers_core::history::calls::{
     Ability, CallSettings, ConsumerCall, ProgramsEnded, TopicResize,
 };
@@ -30,7 +29,7 @@ use strum::VariantNames;
 
 use self::member::Member;
 use self::shared::Shared;
-use super::two_owners;
+use super::{stuck_partition, two_owners, unowned_partition};
 use crate::events::{self, MalformedValue, POLL, for_each_event, parse_value, polled_count};
 use crate::{Facts, PipelineVerdict, fencing};
 
@@ -52,20 +51,26 @@ pub(super) fn check(
     replay
         .findings
         .extend(replay.shared.check_reported_commits());
-    for (name, definition) in anomalies::DEFINITIONS {
-        verdict.checked(name, definition);
-    }
+    declare_anomalies(verdict);
     for mut finding in replay.findings {
-        if !anomalies::NEVER_PERMITTED.contains(&finding.anomaly) {
+        if !finding.anomaly.has(Property::UnrelatedToLoss) {
             finding = facts.permit_if_broker_loss(finding);
         }
-        if anomalies::STALLS.contains(&finding.anomaly) {
+        if finding.anomaly.has(Property::WaitsForLeader) {
             finding = fencing::leave_undecided_if_fenced(facts, finding);
         }
         verdict.add(finding);
     }
     report_coverage(facts, verdict);
     Ok(())
+}
+
+fn declare_anomalies(verdict: &mut PipelineVerdict) {
+    verdict.checked_family(Family::ConsumerCalls);
+    verdict.checked(Anomaly::ClientCrash, "a member's process exited by itself");
+    verdict.checked(Anomaly::TwoOwners, two_owners::DEFINITION);
+    verdict.checked(Anomaly::UnownedPartition, unowned_partition::DEFINITION);
+    verdict.checked(Anomaly::StuckPartition, stuck_partition::DEFINITION);
 }
 
 struct Replay<'a> {

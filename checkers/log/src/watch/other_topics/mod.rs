@@ -21,7 +21,9 @@ use std::cmp::Reverse;
 
 use plimsoll_checkers_core::cause::{Cause, Component};
 use plimsoll_checkers_core::coverage::{FaultCoverage, NotTested};
-use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted, Recommendation};
+use plimsoll_checkers_core::finding::{
+    Anomaly, Decision, Effect, Family, Finding, Permitted, Recommendation,
+};
 use plimsoll_checkers_core::guarantees::Guarantees;
 use plimsoll_checkers_core::history::events::{
     ConsumerState, NameList, TopicsFollowed, UncheckedReason, WatchEvent, WatchedChange,
@@ -34,72 +36,6 @@ use self::current::current_events;
 pub use self::impact::{Impact, summarize};
 pub use self::messages::{describe_change, describe_poll, restart_warnings};
 pub(crate) use self::truncation::explain_disk_loss;
-
-/// The name and definition of each anomaly, the worst first.
-pub(crate) const ANOMALIES: [(Anomaly, &str); 14] = [
-    (
-        Anomaly::VanishedTopic,
-        "a broker returned from an outage without any topic, and the others agree",
-    ),
-    (
-        Anomaly::LogTruncation,
-        "the log of another topic was truncated below its earlier high watermark",
-    ),
-    (
-        Anomaly::UnreadRecords,
-        "records were removed before a group had committed them",
-    ),
-    (
-        Anomaly::RemovedRecords,
-        "a deletion or a change of settings removed compacted records, or records that no group read",
-    ),
-    (
-        Anomaly::ForwardReset,
-        "a group was moved past records that it had not read",
-    ),
-    (
-        Anomaly::LateAssignment,
-        "records were written to a new partition before a group was assigned it",
-    ),
-    (
-        Anomaly::WriteOutage,
-        "a partition of another topic could not take writes",
-    ),
-    (
-        Anomaly::RefusedWrites,
-        "a topic stopped getting records when it was changed to accept less",
-    ),
-    (
-        Anomaly::StalledGroup,
-        "a group with members stopped committing, although records were waiting",
-    ),
-    (Anomaly::BackwardReset, "a group was moved back"),
-    (
-        Anomaly::RemovedOffset,
-        "the committed offset of a group was deleted, or expired",
-    ),
-    (
-        Anomaly::UncleanElection,
-        "a partition of another topic elected a leader from outside the ISR",
-    ),
-    (
-        Anomaly::OffsetOutOfLog,
-        "the committed offset of a group is beyond the end of the log",
-    ),
-    (
-        Anomaly::FragileTopic,
-        "a topic was changed so that one restart stops its writes",
-    ),
-];
-
-/// The anomalies in which records are gone or were passed over.
-pub const LOSSES: [Anomaly; 5] = [
-    Anomaly::VanishedTopic,
-    Anomaly::LogTruncation,
-    Anomaly::UnreadRecords,
-    Anomaly::RemovedRecords,
-    Anomaly::ForwardReset,
-];
 
 const NAMES_SHOWN: usize = 5;
 
@@ -120,9 +56,11 @@ pub(crate) fn open_question(findings: &[Finding]) -> Option<String> {
     Some(evidence.trim_end_matches('.').to_owned())
 }
 
-/// Returns the position of `anomaly` in [`ANOMALIES`].
+/// Returns the position of `anomaly` among those of watched topics, where 0 is the worst.
 fn severity(anomaly: Anomaly) -> Option<usize> {
-    ANOMALIES.iter().position(|(other, _)| *other == anomaly)
+    Family::WatchedTopics
+        .anomalies()
+        .position(|other| other == anomaly)
 }
 
 /// The result of checking the other topics.
@@ -359,7 +297,9 @@ pub(crate) fn apply_strict(finding: Finding, guarantees: &Guarantees) -> Finding
     let is_loss = match finding.permitted {
         // Only the cause of a truncation can be undecided.
         Permitted::Undecided => finding.anomaly == Anomaly::LogTruncation,
-        Permitted::Yes | Permitted::No => LOSSES.contains(&finding.anomaly),
+        Permitted::Yes | Permitted::No => {
+            is_watched(finding.anomaly) && Effect::of(finding.anomaly) == Effect::Loss
+        }
     };
     if !guarantees.strict || !is_loss || finding.is_violation() {
         return finding;

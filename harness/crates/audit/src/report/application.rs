@@ -125,7 +125,7 @@ impl Report<'_> {
                 let anomalies = findings.map(|finding| finding.example.anomaly);
                 let mut phrases = anomalies
                     .filter(|anomaly| Effect::of(*anomaly) == effect)
-                    .map(anomaly_phrase);
+                    .map(Anomaly::incident_phrase);
                 let first = phrases.next()??;
                 let is_only_kind = phrases.all(|other| other == Some(first));
                 is_only_kind.then(|| first.to_owned())
@@ -183,20 +183,6 @@ impl Report<'_> {
     }
 }
 
-/// Completes a sentence such as "2 of 9 incidents ...".
-fn anomaly_phrase(anomaly: Anomaly) -> Option<&'static str> {
-    match anomaly {
-        Anomaly::CrashLoop => Some("put the application in a crash loop"),
-        Anomaly::Livelock => Some("made the application repeat one batch forever"),
-        Anomaly::MisplacedCommit => Some("showed a wrong committed offset"),
-        Anomaly::StuckPartition | Anomaly::StalledInput => Some("made the application stall"),
-        Anomaly::SplitKey => Some("had the outputs of one key in several partitions"),
-        Anomaly::WrongOutput => Some("led to wrong outputs"),
-        Anomaly::BrokenInvariant => Some("made --check-command fail"),
-        _ => None,
-    }
-}
-
 /// Lists the causes that were merged into `finding`, each with its fix. The requests cannot show whether
 /// one change to the code removes all of them.
 fn related_causes(finding: &ApplicationBug) -> [Block; 2] {
@@ -236,13 +222,7 @@ pub(super) fn occurrence(finding: &ApplicationBug) -> String {
         ),
     ];
     // A stall names only the first input of each partition.
-    let is_stall = matches!(
-        example.kind,
-        CauseKind::Stalled
-            | CauseKind::StalledAfterRebalance
-            | CauseKind::CrashLoop
-            | CauseKind::CrashAtStartup
-    ) || example.anomaly == Anomaly::Livelock;
+    let is_stall = example.kind.is_stall() || example.anomaly == Anomaly::Livelock;
     let inputs = text_if(
         finding.inputs > 0 && !is_stall,
         format!(" to {}", counted(finding.inputs, "input")),

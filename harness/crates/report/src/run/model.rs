@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use plimsoll_checkers::history::pipeline::{FEEDER, FINAL_READER};
 use plimsoll_checkers::history::{Operation, Outcome, member};
 use plimsoll_checkers::models::{Level, Model, ModelVerdict, Unit};
-use plimsoll_checkers::{Anomaly, Recommendation, Validity, quantile};
+use plimsoll_checkers::{Anomaly, Family, Property, Recommendation, Validity, quantile};
 
 use super::context::{Context, omission_note, time_link};
 use super::metrics::{if_nonzero, problem_count};
@@ -97,24 +97,9 @@ fn what_happened(context: &Context<'_>, verdict: &ModelVerdict) -> (String, Stri
 
 /// Returns whether the checker's summary counts the records that `anomaly` affected.
 fn is_in_summary(anomaly: Anomaly, model: Model) -> bool {
-    match model {
-        Model::Mirror => matches!(
-            anomaly,
-            Anomaly::LostTail
-                | Anomaly::MirrorHole
-                | Anomaly::SourceGap
-                | Anomaly::LostInPrimary
-                | Anomaly::LostInBackup
-        ),
-        _ => matches!(
-            anomaly,
-            Anomaly::LostInput
-                | Anomaly::DuplicateOutput
-                | Anomaly::ReorderedOutput
-                | Anomaly::SkippedRecord
-                | Anomaly::Redelivery
-        ),
-    }
+    // A mirror can have the anomalies of an application too, but its summary counts only its own.
+    let is_foreign = model == Model::Mirror && anomaly.family() != Some(Family::Mirrors);
+    anomaly.has(Property::CountedInSummary) && !is_foreign
 }
 
 fn pipeline_metrics(verdict: &ModelVerdict) -> Vec<Fact> {

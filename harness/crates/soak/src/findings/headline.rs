@@ -4,7 +4,7 @@ use plimsoll_checkers::CauseKind;
 use plimsoll_console::text::{and_list, capitalize, join, sentence, text_if};
 use plimsoll_report::TestedSystem;
 
-use super::{FindingGroup, signature, wording};
+use super::{FindingGroup, signature};
 use crate::manifest::SoakManifest;
 use plimsoll_shrink::{describe_cause, describe_fix};
 
@@ -14,7 +14,7 @@ impl FindingGroup {
         let anomaly = signature::anomaly(&self.signature);
         let evidence = self.first.evidence.as_ref();
         let definition = evidence.and_then(|evidence| evidence.definitions.get(&anomaly));
-        let what = match wording::title(anomaly).or(definition.map(String::as_str)) {
+        let what = match anomaly.title().or(definition.map(String::as_str)) {
             Some(what) => capitalize(what),
             None => format!("A run has the anomaly {anomaly}"),
         };

@@ -11,7 +11,7 @@
 
 use std::fmt;
 
-use plimsoll_checkers::{Anomaly, CauseKind, Component};
+use plimsoll_checkers::{Anomaly, CauseKind, Component, Property};
 use plimsoll_console::text::{and_list, join, text_if};
 use plimsoll_systems::client_library::Library;
 
@@ -23,40 +23,6 @@ pub(super) const OTHER_LIBRARY: &str = "exec";
 const USUAL_WORKLOAD: &str = "log";
 /// The anomaly, the workload and the cause.
 const REQUIRED_PARTS: usize = 3;
-/// The anomalies of a cluster that did not recover. Each can be the cause of those after it.
-pub(super) const NO_RECOVERY: [Anomaly; 5] = [
-    Anomaly::FailedRestart,
-    Anomaly::NotRecovered,
-    Anomaly::StalledConsumers,
-    Anomaly::StalledProducer,
-    Anomaly::NoProgress,
-];
-/// The anomalies of a partition that a group does not consume.
-const UNCONSUMED: [Anomaly; 2] = [Anomaly::StuckPartition, Anomaly::UnownedPartition];
-/// The causes that name one defect, and so identify a bug by themselves. The others name a circumstance,
-/// such as the last call, or a symptom that many bugs share, such as a record that was never sent.
-const SPECIFIC_CAUSES: [CauseKind; 20] = [
-    CauseKind::ReusedSequence,
-    CauseKind::RejectedSequence,
-    CauseKind::ForgottenBatch,
-    CauseKind::OvertakenFirstBatch,
-    CauseKind::DuringClose,
-    CauseKind::NoMetadataRefresh,
-    CauseKind::IgnoredTopicId,
-    CauseKind::SomeReplicas,
-    CauseKind::NewEpoch,
-    CauseKind::NewEpochWithoutFailure,
-    CauseKind::CommitAfterLeave,
-    CauseKind::ReorderedCommits,
-    CauseKind::StaleCommit,
-    CauseKind::OffsetFetchError,
-    CauseKind::ReloadedMember,
-    CauseKind::StaleSeek,
-    CauseKind::FailedLookup,
-    CauseKind::StaleNoOffset,
-    CauseKind::LateEndTxn,
-    CauseKind::WriteAfterEnd,
-];
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Signature {
@@ -98,14 +64,15 @@ pub(super) fn damage(signature: &str) -> Option<&str> {
     signature.split('.').nth(position)
 }
 
-/// Returns the cause of `signature`, if it is one of the [`SPECIFIC_CAUSES`].
+/// Returns the cause of `signature`, if it [is specific](CauseKind::is_specific).
 pub(super) fn specific_cause(signature: &str) -> Option<CauseKind> {
     let name = signature.split('.').nth(REQUIRED_PARTS - 1)?;
     // It is a stale seek whose ListOffsets request was seen too.
     if name == CauseKind::StaleLookup.name() {
         return Some(CauseKind::StaleSeek);
     }
-    SPECIFIC_CAUSES.into_iter().find(|kind| kind.name() == name)
+    let mut kinds = CauseKind::ROWS.iter().copied();
+    kinds.find(|kind| kind.is_specific() && kind.name() == name)
 }
 
 /// Returns whether `signature` names any cause, however general.
@@ -116,10 +83,7 @@ pub(super) fn has_cause(signature: &str) -> bool {
 
 /// Returns whether `signature` is that of a loss which fails a soak only with `--strict`.
 pub(super) fn needs_strict(signature: &str) -> bool {
-    matches!(
-        anomaly(signature),
-        Anomaly::PermittedLossOneNode | Anomaly::PermittedLossSeveralNodes | Anomaly::StrictLoss
-    )
+    anomaly(signature).has(Property::NeedsStrict)
 }
 
 /// Says in words what `signature` has besides its anomaly.
@@ -209,7 +173,7 @@ fn follows_from(signature: &str, other: &str) -> bool {
     if specific_cause(other).is_some() {
         return true;
     }
-    let is_unconsumed = |signature: &str| UNCONSUMED.contains(&anomaly(signature));
+    let is_unconsumed = |signature: &str| anomaly(signature).has(Property::Unconsumed);
     library(signature).is_some()
         && is_unconsumed(signature)
         && is_unconsumed(other)

@@ -4,28 +4,16 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::events::Stall;
 use plimsoll_checkers::{
-    Anomaly, CauseKind, Component, Finding, LossCause, Permitted, StoredVerdict,
+    Anomaly, CauseKind, Component, Finding, LossCause, Permitted, Property, StoredVerdict,
 };
 use plimsoll_run::{FinishedRun, Situation};
 use plimsoll_spec::options::{Acks, Options};
 use plimsoll_systems::client_library::Library;
 
-use super::signature::{NO_RECOVERY, OTHER_LIBRARY, Signature, needs_strict};
+use super::signature::{OTHER_LIBRARY, Signature, needs_strict};
 use super::track_record::{KnownBug, Software};
 use crate::record::Record;
 
-/// The anomalies that cause others, in the order in which one names a run's finding.
-const CAUSES: [Anomaly; 9] = [
-    Anomaly::ReadAboveHw,
-    Anomaly::TwoLeaders,
-    Anomaly::TornTransaction,
-    Anomaly::HangingTransaction,
-    Anomaly::ResurrectedKey,
-    Anomaly::LostWrite,
-    Anomaly::DivergentReplicas,
-    Anomaly::LostInput,
-    Anomaly::VanishedRead,
-];
 /// The kinds of damage to storage and their names in a signature, the worst first.
 const DAMAGE: [(Situation, &str); 4] = [
     (Situation::Corruption, "corruption"),
@@ -80,8 +68,8 @@ impl SignatureInputs {
         Self {
             unrecovered: run.scenario.stall,
             is_durable: run.facts.acks_all && !run.facts.unclean_elections,
-            stall: NO_RECOVERY
-                .into_iter()
+            stall: Property::NoRecovery
+                .anomalies()
                 .find(|anomaly| verdict.anomaly_counts.contains_key(anomaly)),
             tested: systems.chain(library).collect(),
             ..Self::from_simulation(options, causes, violations.collect())
@@ -180,12 +168,9 @@ impl SignatureInputs {
             Vec::new()
         };
         signatures.sort_by_cached_key(|RunSignature { signature, .. }| {
-            let rank = CAUSES
-                .iter()
-                .position(|anomaly| *anomaly == signature.anomaly);
             (
                 needs_strict(&signature.to_string()),
-                rank.unwrap_or(CAUSES.len()),
+                signature.anomaly.root_rank().unwrap_or(u8::MAX),
                 signature.anomaly,
                 signature.cause.is_none(),
                 signature.cause,

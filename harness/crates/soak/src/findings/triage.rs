@@ -5,6 +5,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use plimsoll_checkers::Property;
 use plimsoll_console::progress::Activity;
 use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_report::RunSummary;
@@ -15,7 +16,7 @@ use plimsoll_spec::system_before_upgrade;
 use super::FindingGroup;
 use super::minimize::{Attempt, CandidateRuns, Effort};
 use super::replay::replay;
-use super::signature::{NO_RECOVERY, anomaly, is_same_bug};
+use super::signature::{anomaly, is_same_bug};
 use crate::evidence::{Hit, Replay, Triage};
 use crate::install::Installer;
 use crate::plan::{Plan, ScenarioPart};
@@ -301,7 +302,7 @@ impl CandidateRuns for JobRuns<'_> {
         std::fs::write(&file, candidate.scenario_file())?;
         let overrides = job.given().with(Setting::Scenario(file));
         // A run in memory does not have the signatures of a stall.
-        let is_about_stall = NO_RECOVERY.contains(&anomaly(signature));
+        let is_about_stall = anomaly(signature).has(Property::NoRecovery);
         let record = match runner.simulate(&overrides, seed) {
             Some(record) if record.is_conclusive() || !is_about_stall => record,
             _ => runner.run(&overrides, seed, &scratch),

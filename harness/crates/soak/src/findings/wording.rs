@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use plimsoll_checkers::Anomaly;
 use plimsoll_checkers::clients::library_causes::{CitedCall, CitedRequest};
 use plimsoll_checkers::history::error_code;
 use plimsoll_checkers::history::request_log::{Api, Fields, Request, Response};
@@ -20,33 +19,6 @@ use crate::evidence::ReplayResult;
 const VALUES_MAX: usize = 8;
 /// The end of a longer result of a call is left out.
 const RESULT_CHARS_MAX: usize = 300;
-
-/// Returns a headline for the anomalies whose definitions need plimsoll's terms, or that have none.
-pub fn title(anomaly: Anomaly) -> Option<&'static str> {
-    Some(match anomaly {
-        Anomaly::LostWrite => "an acknowledged record is lost",
-        Anomaly::Duplicate => "a record is written twice",
-        Anomaly::ProducerOrder => "a producer's records are reordered",
-        Anomaly::G1a => "a consumer reads an aborted or rejected record",
-        Anomaly::DivergentReplicas => "the replicas of a partition differ",
-        Anomaly::LostInput => "a record is consumed, but has no output",
-        Anomaly::DuplicateOutput => "a record is processed more than once",
-        Anomaly::BlockedClient => "a call to the client library never returns",
-        Anomaly::NeedlessFailure => "a send or a close fails without a reason",
-        Anomaly::NeedlessFatalError => "the client raises a fatal error without a reason",
-        Anomaly::PermittedLossOneNode => "a storage fault on one node loses acknowledged records",
-        Anomaly::PermittedLossSeveralNodes => {
-            "storage faults on several nodes lose acknowledged records"
-        }
-        Anomaly::StrictLoss => "a loss is forbidden only by --strict",
-        Anomaly::FailedRestart => "a node does not restart",
-        Anomaly::NotRecovered => "the cluster does not recover",
-        Anomaly::StalledConsumers => "consumers do not recover, although writes do",
-        Anomaly::StalledProducer => "a producer does not recover, although the brokers do",
-        Anomaly::NoProgress => "the workload stalls without any injected fault",
-        _ => return None,
-    })
-}
 
 /// Returns the signatures of a replay that missed, which are among the finding's `own`.
 fn recurred<'a>(result: &'a ReplayResult, own: &BTreeSet<String>) -> Vec<&'a String> {

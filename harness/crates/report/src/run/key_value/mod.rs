@@ -6,7 +6,7 @@ mod windows;
 
 use plimsoll_checkers::guarantees::{GuaranteedLevel, StoreGuarantees};
 use plimsoll_checkers::key_value::{ReadLevel, StoreVerdict};
-use plimsoll_checkers::{Anomaly, CauseKind, Component, LossCause, Validity};
+use plimsoll_checkers::{Anomaly, CauseKind, Component, LossCause, Property, Validity};
 
 use super::context::Context;
 use super::{findings, headline, inconclusive, metrics};
@@ -15,14 +15,6 @@ use crate::events::summarize_faults;
 use crate::outcome::Effect;
 use plimsoll_console::numbers::{count, measured};
 use plimsoll_console::text::{and_list, join, was_or_were};
-
-/// The anomalies that concern the stored data, whatever the read level.
-const DATA_ANOMALIES: [Anomaly; 4] = [
-    Anomaly::LostWrite,
-    Anomaly::LostUpdate,
-    Anomaly::Diverged,
-    Anomaly::Siblings,
-];
 
 pub(super) fn document(context: &Context<'_>, verdict: &StoreVerdict) -> Document {
     let totals = &verdict.totals;
@@ -119,10 +111,10 @@ fn after_data_loss(event: &LossCause) -> String {
 /// Returns whether anomalies were found. Those of local reads are expected, and do not count if
 /// the run also had stronger reads.
 pub(super) fn has_notable_anomalies(verdict: &StoreVerdict) -> bool {
-    let is_permitted = |anomaly| verdict.permitted.contains(anomaly);
+    let is_about_data = |anomaly: &Anomaly| anomaly.has(Property::AboutStoredData);
     match verdict.levels.get(&ReadLevel::Newest) {
         Some(reads) => {
-            reads.linearizable != Validity::Valid || DATA_ANOMALIES.iter().any(is_permitted)
+            reads.linearizable != Validity::Valid || verdict.permitted.iter().any(is_about_data)
         }
         None => !verdict.permitted.is_empty(),
     }

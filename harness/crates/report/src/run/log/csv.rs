@@ -6,7 +6,7 @@ use std::io::{self, BufWriter};
 use std::path::Path;
 
 use plimsoll_checkers::guarantees::Scope;
-use plimsoll_checkers::{Anomaly, Finding, LogVerdict, Permitted};
+use plimsoll_checkers::{Anomaly, Finding, LogVerdict, Permitted, Property};
 
 use crate::document::Cell;
 use crate::losses::fault_labels;
@@ -32,14 +32,8 @@ pub(in crate::run) fn write_lost_csv(
     let lost = (0..measures.lost.len()).map(|index| lost_row(context, verdict, &faults, index));
     // The row of a lost record already shows what took its offset.
     let findings = verdict.findings.iter().filter(|found| {
-        ![
-            Anomaly::LostWrite,
-            Anomaly::NotRecovered,
-            Anomaly::FailedRestart,
-            Anomaly::ClientCrash,
-            Anomaly::NeedlessFatalError,
-        ]
-        .contains(&found.anomaly)
+        found.anomaly != Anomaly::LostWrite
+            && !found.anomaly.has(Property::WithoutRecord)
             && found.scope != Scope::Lost
     });
     let recovered = measures.recovered.iter().map(|(key, offset, value)| {

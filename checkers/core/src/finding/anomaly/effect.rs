@@ -1,0 +1,50 @@
+//! The few words in which a result says what its anomalies did.
+
+use super::Anomaly;
+
+/// What happened, in one word. The variants are ordered from the most to the least severe.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Effect {
+    /// Records, writes or inputs were lost.
+    Loss,
+    /// Writes or reads did not resume while a fault lasted.
+    Outage,
+    /// Records or outputs appeared more than once.
+    Duplicates,
+    /// Records or outputs appeared in the wrong order.
+    Reordering,
+    /// Any other anomaly, such as a stale read.
+    Anomaly,
+}
+
+impl Effect {
+    /// Every effect, the most severe first.
+    pub const ALL: [Self; 5] = [
+        Self::Loss,
+        Self::Outage,
+        Self::Duplicates,
+        Self::Reordering,
+        Self::Anomaly,
+    ];
+
+    /// Returns the effect of a finding of `anomaly`.
+    pub fn of(anomaly: Anomaly) -> Self {
+        anomaly.row().effect
+    }
+
+    /// Returns the most severe effect of `anomalies`.
+    pub fn worst(anomalies: &[Anomaly]) -> Option<Self> {
+        anomalies.iter().copied().map(Self::of).min()
+    }
+
+    /// Returns the word in reports and in JSON.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Loss => "loss",
+            Self::Outage => "outage",
+            Self::Duplicates => "duplicates",
+            Self::Reordering => "reordering",
+            Self::Anomaly => "anomaly",
+        }
+    }
+}
