@@ -49,7 +49,7 @@ impl AnyVerdict {
         findings: impl IntoIterator<Item = Finding>,
     ) -> Self {
         let mut verdict = ModelVerdict::named(Model::Custom, checker);
-        verdict.counts.insert("examined_count", ops_examined as u64);
+        verdict.counts.examined_count = Some(ops_examined as u64);
         for finding in findings {
             if finding.anomaly.has(Property::AboutProgress) && !finding.is_permitted() {
                 verdict

@@ -22,8 +22,6 @@ use crate::time::SECOND_NS;
 
 /// An operation that takes this long has exceeded the timeouts that the workloads set.
 const BLOCKED_NS: u64 = 30 * SECOND_NS;
-/// The count that a verdict has if a call to a client library never returned.
-pub(crate) const BLOCKED_COUNT: &str = "blocked_count";
 
 /// The partition name under which the lines of a text output are recorded. Offsets are line
 /// numbers.

@@ -10,9 +10,6 @@ use plimsoll_checkers_core::history::events::{
 
 use super::facts::Facts;
 
-/// The count that a verdict has if its consumers stalled, and may have waited for a leader epoch.
-pub(crate) const FENCED_COUNT: &str = "fenced_count";
-
 /// Leaves a finding about a `stall` undecided if its member may have been waiting for an epoch. The first
 /// event of the finding must be one of that member.
 pub(super) fn leave_undecided_if_fenced(facts: &Facts<'_>, stall: Finding) -> Finding {

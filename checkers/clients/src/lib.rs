@@ -67,15 +67,10 @@ mod time;
 mod txn;
 mod verdict;
 
-pub use app::{
-    BACKLOG_COUNT, EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT, EXIT_COUNT, Expected, Expiries,
-    MALFORMED_COUNT, MISSED_COUNT, describe_control_runs, is_reproduced, learn_control_runs,
-};
+pub use app::{Expected, Expiries, describe_control_runs, is_reproduced, learn_control_runs};
 
-pub use end_to_end::SPREAD_KEY_COUNT;
 pub use facts::SINK;
-pub(crate) use facts::{BLOCKED_COUNT, Facts, FinalRead, Input, InputKey, StoredRecord};
-pub(crate) use fencing::FENCED_COUNT;
+pub(crate) use facts::{Facts, FinalRead, Input, InputKey, StoredRecord};
 pub use lag::lag_series;
 pub(crate) use observed::Observed;
 pub use probes::Probes;
@@ -112,9 +107,9 @@ pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, His
     }
     if let Some(reason) = fencing::timeout_reason(&facts) {
         verdict.add_not_tested(reason);
-        verdict.counts.insert(FENCED_COUNT, 1);
+        verdict.counts.fenced_count = Some(1);
     } else if facts.blocked_call().is_some() {
-        verdict.counts.insert(BLOCKED_COUNT, 1);
+        verdict.counts.blocked_count = Some(1);
     }
     input::check(&facts, &mut verdict);
     match facts.info.workload.as_str() {

@@ -232,20 +232,18 @@ fn counts(indexed: &HistoryIndex<'_>, analysis: &Analysis) -> Counts {
             accesses.filter(|access| outcome.is_none_or(|outcome| access.outcome == outcome));
         wanted.count() as u64
     };
-    Counts::from([
-        ("attempt_count", count(false, None)),
-        ("acknowledged_count", count(false, Some(AccessOutcome::Ok))),
-        ("fail_count", count(false, Some(AccessOutcome::Fail))),
-        ("differs_count", count(false, Some(AccessOutcome::Mismatch))),
-        ("info_count", count(false, Some(AccessOutcome::Unknown))),
-        ("read_count", count(true, Some(AccessOutcome::Ok))),
-        (
-            "read_fail_count",
-            count(true, None) - count(true, Some(AccessOutcome::Ok)),
-        ),
-        ("lost_count", analysis.findings.count(is_loss)),
-        ("gone_count", analysis.lost),
-        ("stale_count", analysis.stale.len() as u64),
-        ("keys_count", indexed.keys.len() as u64),
-    ])
+    Counts {
+        attempt_count: Some(count(false, None)),
+        acknowledged_count: Some(count(false, Some(AccessOutcome::Ok))),
+        fail_count: Some(count(false, Some(AccessOutcome::Fail))),
+        differs_count: Some(count(false, Some(AccessOutcome::Mismatch))),
+        info_count: Some(count(false, Some(AccessOutcome::Unknown))),
+        read_count: Some(count(true, Some(AccessOutcome::Ok))),
+        read_fail_count: Some(count(true, None) - count(true, Some(AccessOutcome::Ok))),
+        lost_count: Some(analysis.findings.count(is_loss)),
+        gone_count: Some(analysis.lost),
+        stale_count: Some(analysis.stale.len() as u64),
+        keys_count: Some(indexed.keys.len() as u64),
+        ..Counts::default()
+    }
 }

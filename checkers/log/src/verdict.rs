@@ -157,20 +157,21 @@ fn shared_counts(measures: &Measures, findings: &[Finding]) -> Counts {
     let phantoms = findings
         .iter()
         .filter(|finding| finding.anomaly == Anomaly::PhantomRead);
-    Counts::from([
-        ("attempt_count", measures.attempted),
-        ("acknowledged_count", measures.acked),
-        ("fail_count", measures.failed),
-        ("info_count", measures.indeterminate),
-        ("lost_count", measures.lost_acked),
-        ("duplicated_count", measures.duplicates),
-        ("unexpected_count", phantoms.count() as u64),
-        ("recovered_count", measures.unacked_but_present),
-        ("removed_count", measures.removed.total()),
-        ("unverified_count", measures.unverified),
-        ("stale_count", measures.stale_reads),
-        ("read_count", measures.reads),
-    ])
+    Counts {
+        attempt_count: Some(measures.attempted),
+        acknowledged_count: Some(measures.acked),
+        fail_count: Some(measures.failed),
+        info_count: Some(measures.indeterminate),
+        lost_count: Some(measures.lost_acked),
+        duplicated_count: Some(measures.duplicates),
+        unexpected_count: Some(phantoms.count() as u64),
+        recovered_count: Some(measures.unacked_but_present),
+        removed_count: Some(measures.removed.total()),
+        unverified_count: Some(measures.unverified),
+        stale_count: Some(measures.stale_reads),
+        read_count: Some(measures.reads),
+        ..Counts::default()
+    }
 }
 
 /// Returns the anomalies whose checks apply to this run, with their definitions.

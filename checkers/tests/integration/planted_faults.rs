@@ -321,5 +321,5 @@ fn exhausted_budget_is_unknown_and_reports_the_step_count() {
     let verdict = check_model(&history.unwrap(), Model::CasRegister, &options).unwrap();
     assert_eq!(verdict.valid(), Validity::Unknown);
     assert!(verdict.reason().unwrap().contains("steps"));
-    assert!(verdict.counts["steps_count"] > 0);
+    assert!(verdict.counts.steps_count.unwrap() > 0);
 }

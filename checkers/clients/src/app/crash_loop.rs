@@ -103,7 +103,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::MISSED_COUNT;
     use crate::test_run::TestRun;
 
     const INPUTS: [i64; 4] = [1, 2, 3, 4];
@@ -131,7 +130,7 @@ mod tests {
             .play("kill; up; start; fetch 2 4; send 2 3 4; commit 4");
         let verdict = run.finish(&INPUTS, &INPUTS).check();
         assert_eq!(verdict.valid(), Validity::Valid);
-        assert!(!verdict.counts.contains_key(MISSED_COUNT));
+        assert!(verdict.counts.missed_count.is_none());
     }
 
     #[test]
@@ -141,7 +140,7 @@ mod tests {
             "fetch 2 4; crash; start; kill",
         ] {
             let verdict = run(script).finish(&INPUTS, &INPUTS).check();
-            assert!(verdict.counts.contains_key(MISSED_COUNT), "{script}");
+            assert!(verdict.counts.missed_count.is_some(), "{script}");
         }
     }
 

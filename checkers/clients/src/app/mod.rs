@@ -81,23 +81,14 @@ use plimsoll_checkers_core::verdict::Unit;
 
 pub use self::contents::is_reproduced;
 use self::early_commits::EarlyCommits;
-pub use self::early_commits::{EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT};
 pub use self::expected::Expected;
 pub use self::learn::{describe_control_runs, learn_control_runs};
 use self::log::Logs;
-pub use self::not_tested::MISSED_COUNT;
 use self::other_outputs::OtherOutputs;
 pub use self::stall::Expiries;
 use crate::end_to_end::{self, Expectation};
 use crate::input_requests::InputRequests;
 use crate::{Facts, Observed, PipelineVerdict};
-
-/// The count that a verdict has if unreadable inputs were sent.
-pub const MALFORMED_COUNT: &str = "malformed_count";
-/// The count that a verdict has if the run did not wait for a full backlog, and so tested only progress.
-pub const BACKLOG_COUNT: &str = "backlog_count";
-/// The count that a verdict has if instances exited by themselves.
-pub const EXIT_COUNT: &str = "exit_count";
 
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(), HistoryError> {
     let settings = facts.require(facts.header.app.as_ref())?;
@@ -180,7 +171,7 @@ fn check_progress(
     backlog: &FullBacklog,
     verdict: &mut PipelineVerdict,
 ) {
-    verdict.counts.insert(BACKLOG_COUNT, backlog.inputs);
+    verdict.counts.backlog_count = Some(backlog.inputs);
     let inputs = with_separators(backlog.inputs);
     verdict.note("the run did not wait for all of its backlog, so its outputs were not checked");
     if backlog.is_survived {
@@ -206,7 +197,7 @@ fn report_expected(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
         |ids: &BTreeSet<i64>| ids.iter().filter(|id| facts.input(**id).is_some()).count() as u64;
     let malformed = count_sent(&expected.malformed);
     if malformed > 0 {
-        verdict.counts.insert(MALFORMED_COUNT, malformed);
+        verdict.counts.malformed_count = Some(malformed);
         verdict.metric("malformed inputs", Some(malformed), Unit::Count);
     }
     for (topic, ids) in &expected.diverted {
@@ -249,7 +240,7 @@ fn check_invariant(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(
 fn report_instances(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(), HistoryError> {
     let count = facts.timeline.instances.crashes().count() as u64;
     if count > 0 {
-        verdict.counts.insert(EXIT_COUNT, count);
+        verdict.counts.exit_count = Some(count);
         verdict.metric("unexpected exits", Some(count), Unit::Count);
     }
     if !Observed::<Eviction>::all(facts.history)?.is_empty() {

@@ -14,10 +14,6 @@ use crate::input_requests::{InputRequests, fetched_ids};
 use crate::time::Period;
 use crate::{Facts, Input, PipelineVerdict};
 
-/// The count that a verdict has if its faults missed what they were aimed at. For example, the application
-/// was idle at each crash, or a pause came too late.
-pub const MISSED_COUNT: &str = "missed_count";
-
 const LATE_PAUSE: &str = "the instance was paused only after it had sent its offsets, so no other instance \
     could repeat its work, but those offsets had no generation to fence it; send them with the consumer's \
     group metadata";
@@ -60,7 +56,7 @@ fn report_missed_work(
     if timings.is_empty() || timings.contains(&Timing::Busy) || work.is_met_by_own_exit() {
         return;
     }
-    verdict.counts.insert(MISSED_COUNT, timings.len() as u64);
+    verdict.counts.missed_count = Some(timings.len() as u64);
     if timings.contains(&Timing::AfterUnfencedOffsets) {
         verdict.add_not_tested(LATE_PAUSE);
     } else {

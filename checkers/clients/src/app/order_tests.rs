@@ -12,9 +12,9 @@ use plimsoll_checkers_core::verdict::ModelVerdict;
 use plimsoll_checkers_core::verdict::Validity::{Invalid, Unknown, Valid};
 use serde_json::json;
 
+use crate::learn_control_runs;
 use crate::test_run::TestRun;
 use crate::time::SECOND_NS;
-use crate::{MISSED_COUNT, SPREAD_KEY_COUNT, learn_control_runs};
 
 /// The odd ones share a key, and so do the even ones.
 const INPUTS: [i64; 6] = [1, 2, 3, 4, 5, 6];
@@ -75,7 +75,7 @@ fn outputs_must_share_a_partition_only_if_they_and_their_inputs_share_a_key() {
         } else {
             assert_eq!(verdict.valid(), Valid, "{case}");
         }
-        let has_count = verdict.counts.contains_key(SPREAD_KEY_COUNT);
+        let has_count = verdict.counts.spread_key_count.is_some();
         assert_eq!(has_count, is_spread, "{case}");
     }
 }
@@ -218,7 +218,7 @@ fn a_write_that_is_applied_while_an_earlier_one_is_rejected_overtakes_its_retry(
     let verdict = check_sends(&sends, &[2, 3, 1, 4, 5, 6]);
     assert_eq!(verdict.valid(), Invalid);
     assert_eq!(causes(&verdict), [CauseKind::OvertakenRetry]);
-    assert!(!verdict.counts.contains_key(MISSED_COUNT));
+    assert!(verdict.counts.missed_count.is_none());
 }
 
 #[test]
@@ -253,7 +253,7 @@ fn two_writes_of_a_key_in_flight_prevent_a_pass_unless_the_producer_is_idempoten
         }
         let verdict = check_sends(&sends, &INPUTS);
         assert_eq!(verdict.valid(), valid, "{second} {producer:?}");
-        assert_eq!(verdict.counts.contains_key(MISSED_COUNT), valid == Unknown);
+        assert_eq!(verdict.counts.missed_count.is_some(), valid == Unknown);
     }
 }
 
@@ -267,7 +267,7 @@ fn a_rejection_counts_only_if_a_later_input_of_its_key_was_waiting() {
         let sends = [rejected(ids, 1, 2), applied(&INPUTS, 3, 4)];
         let verdict = check_sends(&sends, &INPUTS);
         assert_eq!(verdict.valid(), Valid);
-        assert_eq!(verdict.counts.contains_key(MISSED_COUNT), is_missed);
+        assert_eq!(verdict.counts.missed_count.is_some(), is_missed);
     }
 }
 
@@ -279,7 +279,7 @@ fn a_rejected_replay_cannot_be_overtaken() {
         applied(&[1, 2], 5, 6),
     ];
     let verdict = check_sends(&sends, &[1, 2, 3, 4, 5, 6, 1, 2]);
-    assert!(verdict.counts.contains_key(MISSED_COUNT));
+    assert!(verdict.counts.missed_count.is_some());
 }
 
 #[test]
@@ -291,5 +291,5 @@ fn an_input_that_was_never_stored_cannot_overtake_a_retry() {
     let mut run = run("");
     run.feed(&[7]).ops.last_mut().unwrap().kind = OpType::Fail;
     let verdict = run.push(log.to_op()).finish(&INPUTS, &INPUTS).check();
-    assert!(verdict.counts.contains_key(MISSED_COUNT));
+    assert!(verdict.counts.missed_count.is_some());
 }

@@ -10,7 +10,6 @@ use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::request_log::Reply;
 use plimsoll_checkers_core::timeline::SentRequest;
 
-use super::not_tested::MISSED_COUNT;
 use crate::input_requests::InputRequests;
 use crate::{Facts, InputKey, PipelineVerdict};
 
@@ -30,13 +29,13 @@ pub(super) fn report(
     let mut sends = Vec::from_iter(requests.all.iter());
     sends.retain(|request| facts.output_acks(request).is_some());
     if has_unprotected_order(facts, &sends) {
-        verdict.counts.insert(MISSED_COUNT, 1);
+        verdict.counts.missed_count = Some(1);
         verdict.add_not_tested("the producer is not idempotent and had several writes of one key in flight, so it kept their order only because no error hit the earlier one alone; set enable.idempotence=true");
     } else if !sends
         .iter()
         .any(|send| is_rejected(send) && has_later_input(facts, &sends, send))
     {
-        verdict.counts.insert(MISSED_COUNT, 1);
+        verdict.counts.missed_count = Some(1);
         verdict.note("no output was rejected while a later input of its key was waiting, so no retry could be overtaken");
     }
 }

@@ -794,7 +794,7 @@ fn a_crash_misses_if_a_filter_drops_every_input_that_was_at_stake() {
     ] {
         let mut run = run("at-least-once", &control_runs, &sparse);
         run.play("start").play(script).play("kill");
-        let has_count = run.check().counts.contains_key(MISSED_COUNT);
+        let has_count = run.check().counts.missed_count.is_some();
         assert_eq!(has_count, is_missed, "{script}");
     }
 }

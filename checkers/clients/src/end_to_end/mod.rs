@@ -21,7 +21,6 @@ use plimsoll_checkers_core::statistics::with_separators;
 use plimsoll_checkers_core::verdict::{Unit, measured};
 
 use self::findings::FindingWriter;
-pub use self::order::SPREAD_KEY_COUNT;
 pub(crate) use self::order::check as check_order;
 use self::tally::Tally;
 use super::affected::Affected;

@@ -21,9 +21,6 @@ use super::tally::input_offsets;
 use crate::affected::Affected;
 use crate::{Facts, FinalRead, InputKey, PipelineVerdict, SINK, StoredRecord, pairs};
 
-/// The count that a verdict has if input keys have outputs in several partitions, and that is no finding.
-pub const SPREAD_KEY_COUNT: &str = "spread_key_count";
-
 /// Returns the number of outputs that a consumer cannot read in order, or `None` if nothing could be
 /// compared.
 pub(crate) fn check(
@@ -39,7 +36,7 @@ pub(crate) fn check(
         return Some(moved + overtaken.unwrap_or(0));
     }
     if !spread.is_empty() {
-        verdict.counts.insert(SPREAD_KEY_COUNT, spread.len() as u64);
+        verdict.counts.spread_key_count = Some(spread.len() as u64);
         verdict.note("the outputs of an input key go to several partitions, so their order was checked only within each");
     }
     if overtaken.is_none() && output.complete {

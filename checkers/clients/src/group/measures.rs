@@ -71,9 +71,9 @@ fn report_totals(cx: &Context<'_>, group: &Group<'_>, verdict: &mut PipelineVerd
                 u64::from(count == 0 && rank < committed && is_acked(partition.log[rank].id));
         }
     }
-    verdict.counts.insert("processed", processed);
+    verdict.counts.processed = Some(processed);
     if let Some(skipped) = measured(skipped, cx.facts.drained) {
-        verdict.counts.insert("skipped", skipped);
+        verdict.counts.skipped = Some(skipped);
         let [processed, duplicates, skipped] =
             [processed, duplicates, skipped].map(with_separators);
         let mut reads = cx.facts.input_log.results.values();

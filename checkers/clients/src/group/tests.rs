@@ -662,7 +662,7 @@ fn a_fenced_owner_may_wait_until_a_newer_epoch_is_observed() {
         let is_undecided = expected == Validity::Unknown;
         let reason = verdict.reason().unwrap_or_default();
         assert_eq!(reason.contains(FENCED), is_undecided, "{reason}");
-        let is_counted = verdict.counts.contains_key(crate::FENCED_COUNT);
+        let is_counted = verdict.counts.fenced_count.is_some();
         assert_eq!(is_counted, is_undecided);
     }
 }
@@ -720,7 +720,7 @@ fn a_failed_drain_names_a_member_that_is_blocked_in_its_library() {
         let mut run = start("after").commit(A, 3);
         run.0.ops.pop();
         let verdict = run.wait(seconds).0.drain(false).read(KEY, &IDS).check();
-        assert_eq!(verdict.counts.contains_key(crate::BLOCKED_COUNT), is_named);
+        assert_eq!(verdict.counts.blocked_count.is_some(), is_named);
         let reason = verdict.reason().unwrap();
         assert_eq!(
             reason.contains("app-1 had been waiting"),

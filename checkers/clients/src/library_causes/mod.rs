@@ -32,7 +32,7 @@ use serde::{Deserialize, Serialize};
 use self::inference::Inference;
 use self::produce::Records;
 use self::transactions::Transactions;
-use crate::{BLOCKED_COUNT, FENCED_COUNT, Facts, giving_up};
+use crate::{Facts, giving_up};
 
 pub use self::calls::CitedCall;
 pub use self::excerpt::CitedRequest;
@@ -184,10 +184,10 @@ pub fn explain<D>(
     let analysis = analysis.as_ref();
     let mut violations = distinct_violations(&verdict.findings);
     if violations.is_empty() {
-        if verdict.counts.contains_key(BLOCKED_COUNT) {
+        if verdict.counts.blocked_count.is_some() {
             return Vec::from_iter(blocked_call(history, timeline, analysis));
         }
-        if !verdict.counts.contains_key(FENCED_COUNT) {
+        if verdict.counts.fenced_count.is_none() {
             violations = stalls(history, timeline, analysis);
         }
     }

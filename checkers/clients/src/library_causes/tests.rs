@@ -964,18 +964,14 @@ fn a_stale_seek_is_a_stale_lookup_only_if_a_later_lookup_returned_the_offset() {
 
 #[test]
 fn stalled_consumers_are_explained_unless_they_were_fenced() {
-    for (stalled, count, expected) in [
-        (
-            Stall::Consumers,
-            "other_count",
-            &[Anomaly::StalledConsumers][..],
-        ),
-        (Stall::Consumers, FENCED_COUNT, &[]),
-        (Stall::Producer, "other_count", &[]),
+    for (stalled, fenced_count, expected) in [
+        (Stall::Consumers, None, &[Anomaly::StalledConsumers][..]),
+        (Stall::Consumers, Some(1), &[]),
+        (Stall::Producer, None, &[]),
     ] {
         let history = Run::default().time_out(stalled).history();
         let mut verdict = Verdict::new(());
-        verdict.counts.insert(count, 1);
+        verdict.counts.fenced_count = fenced_count;
         let found = explain(&verdict, &history, &Timeline::new(&history));
         let names = Vec::from_iter(found.iter().map(|example| example.violation.anomaly));
         assert_eq!(names, expected);

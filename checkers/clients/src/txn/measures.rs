@@ -20,33 +20,27 @@ pub(super) fn record(
             .all
             .iter()
             .filter(|txn| txn.op.outcome() == outcome)
-            .count()
+            .count() as u64
     };
     let committed = count(Outcome::Ok);
     if committed == 0 {
         verdict.add_not_tested("no commit was acknowledged, so nothing was tested");
     }
-    for (name, label, number) in [
-        ("txn_committed", "transactions committed", committed),
-        ("txn_aborted", "transactions aborted", count(Outcome::Fail)),
-        (
-            "txn_indeterminate",
-            "commits indeterminate",
-            count(Outcome::Info),
-        ),
-        (
-            "txn_timeouts",
-            "timeouts provoked",
-            facts.history.ok_operations(EXPIRE).count(),
-        ),
-        (
-            "txn_zombies",
-            "zombies provoked",
-            facts.history.ok_operations(FENCE).count(),
-        ),
+    let provoked = |step| facts.history.ok_operations(step).count() as u64;
+    let counts = &mut verdict.counts;
+    counts.txn_committed = Some(committed);
+    counts.txn_aborted = Some(count(Outcome::Fail));
+    counts.txn_indeterminate = Some(count(Outcome::Info));
+    counts.txn_timeouts = Some(provoked(EXPIRE));
+    counts.txn_zombies = Some(provoked(FENCE));
+    for (label, number) in [
+        ("transactions committed", counts.txn_committed),
+        ("transactions aborted", counts.txn_aborted),
+        ("commits indeterminate", counts.txn_indeterminate),
+        ("timeouts provoked", counts.txn_timeouts),
+        ("zombies provoked", counts.txn_zombies),
     ] {
-        verdict.counts.insert(name, number as u64);
-        verdict.metric(label, Some(number as u64), Unit::Count);
+        verdict.metric(label, number, Unit::Count);
     }
     for reader in [READ_COMMITTED, READ_UNCOMMITTED] {
         require_caught_up(facts, reader, verdict);

@@ -148,16 +148,15 @@ impl ModelVerdict {
 
     /// Derives the totals that all workloads share from the model's counts.
     pub fn summarize(&mut self) {
-        let count = |name: &str| self.counts.get(name).copied();
         let conclusive = self.valid() != Validity::Unknown;
         // In a truncated history, elements can be missing without being proved lost.
         let is_proved = |lost: &u64| *lost == 0 || self.violations.contains(&Anomaly::LostWrite);
-        let found = |name: &str| measured(count(name)?, conclusive);
+        let found = |count: Option<u64>| measured(count?, conclusive);
         self.totals = Totals {
-            attempted: count("attempt_count"),
-            acked: count("acknowledged_count"),
-            lost_acked: found("lost_count").filter(is_proved),
-            duplicates: found("duplicated_count"),
+            attempted: self.counts.attempt_count,
+            acked: self.counts.acknowledged_count,
+            lost_acked: found(self.counts.lost_count).filter(is_proved),
+            duplicates: found(self.counts.duplicated_count),
             ..Totals::default()
         };
     }

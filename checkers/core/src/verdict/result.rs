@@ -273,7 +273,7 @@ impl<D> Verdict<D> {
         for (anomaly, count) in other.anomaly_counts {
             *self.anomaly_counts.entry(anomaly).or_default() += count;
         }
-        self.counts.fill_in(other.counts);
+        self.counts.fill_in(&other.counts);
         self.findings.extend(other.findings);
         // The sort is stable, so each group keeps its order.
         self.findings.sort_by_key(Finding::rank);

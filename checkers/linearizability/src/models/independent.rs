@@ -118,7 +118,7 @@ pub(super) fn check_each_key(
                 unknown.push(format!("key {name}: {reason}"));
             }
         }
-        all.counts.add(verdict.counts);
+        all.counts.add(&verdict.counts);
         for finding in verdict.findings {
             all.add(finding.with_key(key.as_deref().unwrap_or_default()));
         }
@@ -133,7 +133,7 @@ pub(super) fn check_each_key(
     if is_linearizable && all.valid() == Validity::Valid {
         all.level = Level::Linearizable;
     }
-    all.counts.insert("keys_count", keys.len() as u64);
+    all.counts.keys_count = Some(keys.len() as u64);
     failed.truncate(MAX_LISTED);
     all.details.insert("failures", json!(failed));
     Ok(all)

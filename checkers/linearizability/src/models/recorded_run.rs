@@ -21,7 +21,7 @@ pub fn require_final_read(verdict: &mut ModelVerdict, history: &History) {
             Anomaly::LostWrite,
             &format!("{reason}, so elements that seem lost may still be stored"),
         );
-        verdict.counts.remove("lost_count");
+        verdict.counts.lost_count = None;
         verdict.details.remove("lost");
         verdict.summarize();
     }

@@ -36,8 +36,8 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
     let once = |set: Multiset| -> Multiset { set.into_keys().map(|name| (name, 1)).collect() };
     let (attempts, added) = (once(attempts), once(added));
     let mut verdict = ModelVerdict::of(Model::Set);
-    verdict.counts.insert("attempt_count", size(&attempts));
-    verdict.counts.insert("acknowledged_count", size(&added));
+    verdict.counts.attempt_count = Some(size(&attempts));
+    verdict.counts.acknowledged_count = Some(size(&added));
     let Some((began, read)) = last_read else {
         verdict.add_not_tested("the set was never read");
         return Ok(verdict);
@@ -68,13 +68,16 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
         verdict.add(anomaly(history, Anomaly::PhantomRead, None, read, message));
     }
     let recovered = minus(&ok, &added);
-    for (count, name, set) in [
-        ("ok_count", "ok", &ok),
-        ("lost_count", "lost", &lost),
-        ("unexpected_count", "unexpected", &unexpected),
-        ("recovered_count", "recovered", &recovered),
+    verdict.counts.ok_count = Some(size(&ok));
+    verdict.counts.lost_count = Some(size(&lost));
+    verdict.counts.unexpected_count = Some(size(&unexpected));
+    verdict.counts.recovered_count = Some(size(&recovered));
+    for (name, set) in [
+        ("ok", &ok),
+        ("lost", &lost),
+        ("unexpected", &unexpected),
+        ("recovered", &recovered),
     ] {
-        verdict.counts.insert(count, size(set));
         verdict.details.insert(name, to_json_array(set));
     }
     verdict.refutable_reads = 1;

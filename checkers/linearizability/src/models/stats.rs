@@ -41,12 +41,10 @@ pub(super) fn check(history: &History) -> ModelVerdict {
             verdict.add(never_succeeded(history, f, counts));
         }
     }
-    verdict.counts.extend([
-        ("count", all.ok + all.fail + all.info),
-        ("ok_count", all.ok),
-        ("fail_count", all.fail),
-        ("info_count", all.info),
-    ]);
+    verdict.counts.count = Some(all.ok + all.fail + all.info);
+    verdict.counts.ok_count = Some(all.ok);
+    verdict.counts.fail_count = Some(all.fail);
+    verdict.counts.info_count = Some(all.info);
     let by_f = by_f
         .into_iter()
         .map(|(f, counts)| (f.to_owned(), to_json(&counts)));

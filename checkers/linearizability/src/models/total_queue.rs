@@ -60,20 +60,20 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
             size(&lost)
         ));
     }
-    let sets = [
-        ("attempt_count", "", &summary.attempts),
-        ("acknowledged_count", "", &summary.enqueued),
-        ("ok_count", "", &ok),
-        ("unexpected_count", "unexpected", &unexpected),
-        ("duplicated_count", "duplicated", &duplicated),
-        ("lost_count", "lost", &lost),
-        ("recovered_count", "recovered", &recovered),
-    ];
-    for (count, name, set) in sets {
-        verdict.counts.insert(count, size(set));
-        if !name.is_empty() {
-            verdict.details.insert(name, to_json_array(set));
-        }
+    verdict.counts.attempt_count = Some(size(&summary.attempts));
+    verdict.counts.acknowledged_count = Some(size(&summary.enqueued));
+    verdict.counts.ok_count = Some(size(&ok));
+    verdict.counts.unexpected_count = Some(size(&unexpected));
+    verdict.counts.duplicated_count = Some(size(&duplicated));
+    verdict.counts.lost_count = Some(size(&lost));
+    verdict.counts.recovered_count = Some(size(&recovered));
+    for (name, set) in [
+        ("unexpected", &unexpected),
+        ("duplicated", &duplicated),
+        ("lost", &lost),
+        ("recovered", &recovered),
+    ] {
+        verdict.details.insert(name, to_json_array(set));
     }
     Ok(verdict)
 }

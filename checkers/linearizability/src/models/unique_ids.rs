@@ -32,12 +32,9 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
             verdict.add(duplicate(history, id, positions));
         }
     }
-    let counts = [
-        ("attempt_count", attempted),
-        ("acknowledged_count", order.len() as u64),
-        ("duplicated_count", duplicated.len() as u64),
-    ];
-    verdict.counts.extend(counts);
+    verdict.counts.attempt_count = Some(attempted);
+    verdict.counts.acknowledged_count = Some(order.len() as u64);
+    verdict.counts.duplicated_count = Some(duplicated.len() as u64);
     verdict
         .details
         .insert("duplicated", Json::Object(duplicated));

@@ -67,7 +67,7 @@ proptest! {
         let ops = build_ops(&raw);
         let verdict = run_checker(&ops, Model::Counter);
         prop_assert!(agrees(&verdict, some_order_fits(&Sum, &ops)), "{:?}\n{:?}", verdict, ops);
-        prop_assert!(!verdict.counts.contains_key("unchecked_read_count"), "the search gave up");
+        prop_assert!(verdict.counts.unchecked_read_count.is_none(), "the search gave up");
         // The fallback for an exhausted budget must not produce false positives.
         let low_budget = ModelOptions { budget: Budget { steps: 3, bytes: 1 << 20 }, ..ModelOptions::default() };
         let low_budget = check_model(&history(&ops), Model::Counter, &low_budget).unwrap();

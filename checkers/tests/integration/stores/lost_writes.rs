@@ -139,7 +139,7 @@ fn lost_write_rule_has_no_false_positives_with_cas() {
         let (verdict, is_kept) = check(true, &mut rng);
         let lost = verdict.anomaly_counts.contains_key(&Anomaly::LostWrite);
         assert!(!(lost && is_kept), "{case}: {:?}", verdict.findings);
-        assert_eq!(verdict.counts["gone_count"] > 0, lost, "{case}");
+        assert_eq!(verdict.counts.gone_count.unwrap() > 0, lost, "{case}");
         found += u64::from(lost);
         // Two cas operations from the same value have no valid order even if no write is lost.
         missed += u64::from(!lost && !is_kept);

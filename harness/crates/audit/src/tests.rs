@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::cause::{CauseKind, CauseSummary};
-use plimsoll_checkers::clients::BACKLOG_COUNT;
 use plimsoll_checkers::history::Model;
 use plimsoll_checkers::history::pipeline::ControlRuns;
 use plimsoll_checkers::mirror::{Alarm, GapFigures, MirrorFigures};
@@ -746,14 +745,12 @@ fn early_commits_prevent_a_pass_until_a_crash_of_any_incident_has_hit_one() {
     }
 }
 
-/// Returns what the driver reads from a valid run with these `counts`, which measured no read downtime.
-fn read_from_verdict(counts: &[(&'static str, u64)]) -> RunEnd {
+/// Returns what the driver reads from a valid run with this `backlog_count`, which measured no read downtime.
+fn read_from_verdict(backlog_count: Option<u64>) -> RunEnd {
     let mut verdict = ModelVerdict::of(Model::Pipeline);
     verdict.totals.faults = Some(1);
     verdict.totals.unavailable_ms = Some(0);
-    for &(name, count) in counts {
-        verdict.counts.insert(name, count);
-    }
+    verdict.counts.backlog_count = backlog_count;
     let verdict = verdict.into();
     let mut run = FinishedRun {
         summary: RunSummary::of_verdict(&verdict, Outcome::Passed),
@@ -770,11 +767,11 @@ fn a_limit_on_downtime_does_not_apply_to_a_run_that_tested_only_progress() {
     let mut manifest = manifest(&["full-backlog"]);
     manifest.overrides = overrides("app=shop");
     manifest.thresholds.max_downtime_ms = Some(30_000);
-    for (counts, status) in [
-        (&[(BACKLOG_COUNT, 500)][..], Some(Validity::Valid)),
-        (&[][..], Some(Validity::Unknown)),
+    for (backlog_count, status) in [
+        (Some(500), Some(Validity::Valid)),
+        (None, Some(Validity::Unknown)),
     ] {
-        let result = audit(&manifest, |_| read_from_verdict(counts));
+        let result = audit(&manifest, |_| read_from_verdict(backlog_count));
         assert_eq!(result.incidents[0].summary.valid, status);
     }
 }

@@ -7,10 +7,6 @@ use std::path::PathBuf;
 use anyhow::anyhow;
 use plimsoll_checkers::cause::CauseSummary;
 use plimsoll_checkers::clients::library_causes::ExampleFinding;
-use plimsoll_checkers::clients::{
-    BACKLOG_COUNT, EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT, EXIT_COUNT, MALFORMED_COUNT,
-    MISSED_COUNT, SPREAD_KEY_COUNT,
-};
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_checkers::models::Unit;
@@ -191,7 +187,6 @@ impl PipelineFacts {
         let AnyVerdict::Model(verdict) = verdict else {
             return Self::default();
         };
-        let count = |name: &str| verdict.counts.get(name).copied();
         let metrics = verdict.metrics.iter().map(|metric| Metric {
             label: metric.label.to_owned(),
             value: metric.value,
@@ -201,13 +196,13 @@ impl PipelineFacts {
             metrics: metrics.collect(),
             input_causes: verdict.input_causes.clone(),
             output_acks: verdict.output_acks,
-            malformed_count: count(MALFORMED_COUNT),
-            backlog_count: count(BACKLOG_COUNT),
-            missed_count: count(MISSED_COUNT),
-            early_commit_count: count(EARLY_COMMIT_COUNT),
-            early_crash_count: count(EARLY_CRASH_COUNT),
-            exit_count: count(EXIT_COUNT),
-            spread_key_count: count(SPREAD_KEY_COUNT),
+            malformed_count: verdict.counts.malformed_count,
+            backlog_count: verdict.counts.backlog_count,
+            missed_count: verdict.counts.missed_count,
+            early_commit_count: verdict.counts.early_commit_count,
+            early_crash_count: verdict.counts.early_crash_count,
+            exit_count: verdict.counts.exit_count,
+            spread_key_count: verdict.counts.spread_key_count,
         }
     }
 }

@@ -10,7 +10,6 @@ use plimsoll_checkers_core::verdict::Validity;
 use serde_json::json;
 
 use crate::test_run::TestRun;
-use crate::{EXIT_COUNT, MISSED_COUNT};
 
 /// The ids at the offsets 0 to 3.
 const INPUTS: [i64; 4] = [1, 2, 3, 4];
@@ -516,7 +515,7 @@ fn the_life_of_a_crash_loop_counts_its_later_exits_and_marks_a_malformed_input()
     let steps = Vec::from_iter(life.events.iter().map(|event| event.step.clone()));
     let exit = Step::Exited("exit status: 1".to_owned());
     assert_eq!(steps[steps.len() - 2..], [exit, Step::ExitedAgain(3)]);
-    assert_eq!(verdict.counts.get(EXIT_COUNT), Some(&5));
+    assert_eq!(verdict.counts.exit_count, Some(5));
 }
 
 #[test]
@@ -548,11 +547,7 @@ fn a_crash_counts_only_if_it_met_unfinished_work() {
     ] {
         let mut run = run("at-least-once", script);
         let verdict = run.play("kill").finish(&INPUTS, &INPUTS).check();
-        assert_eq!(
-            verdict.counts.contains_key(MISSED_COUNT),
-            is_missed,
-            "{script}"
-        );
+        assert_eq!(verdict.counts.missed_count.is_some(), is_missed, "{script}");
     }
 }
 
@@ -568,11 +563,7 @@ fn a_pause_does_not_count_if_pending_offsets_hid_that_they_were_unfenced() {
     ] {
         let mut run = run("exactly-once", "fetch 1 2 3 4; send 1 2");
         let verdict = run.play(script).finish(&INPUTS, &INPUTS).check();
-        assert_eq!(
-            verdict.counts.contains_key(MISSED_COUNT),
-            is_missed,
-            "{script}"
-        );
+        assert_eq!(verdict.counts.missed_count.is_some(), is_missed, "{script}");
     }
 }
 

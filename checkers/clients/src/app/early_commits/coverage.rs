@@ -8,12 +8,7 @@ use plimsoll_checkers_core::timeline::FaultWindow;
 use plimsoll_checkers_core::verdict::Unit;
 
 use super::EarlyCommits;
-use crate::{Facts, MISSED_COUNT, PipelineVerdict};
-
-/// The count that a verdict has if commits passed unfinished inputs, and no input may be lost.
-pub const EARLY_COMMIT_COUNT: &str = "early_commit_count";
-/// The count that it also has if instances exited at such a moment.
-pub const EARLY_CRASH_COUNT: &str = "early_crash_count";
+use crate::{Facts, PipelineVerdict};
 
 /// Reports the early commits, and whether a crash hit one. `verdict` must already have the findings of all
 /// outputs.
@@ -29,11 +24,11 @@ pub(in crate::app) fn report(
     verdict.metric("early commits", Some(early.count()), Unit::Count);
     let has_violation = !verdict.violations.is_empty();
     if early.count() > 0 {
-        verdict.counts.insert(EARLY_COMMIT_COUNT, early.count());
+        verdict.counts.early_commit_count = Some(early.count());
         verdict.note(describe(early));
     }
     if early.crashes() > 0 {
-        verdict.counts.insert(EARLY_CRASH_COUNT, early.crashes());
+        verdict.counts.early_crash_count = Some(early.crashes());
         // An inconclusive run may still lack the output, or have got it only from the drain's restart.
         if !has_violation && verdict.not_tested.is_empty() {
             verdict.note("an instance crashed between the commit of an input and its output, and the application recovered that input");
@@ -74,7 +69,7 @@ fn report_missed(facts: &Facts<'_>, early: &EarlyCommits, verdict: &mut Pipeline
         // An audit repeats a run that missed its aim. That is not worthwhile if the control runs had early
         // commits, because this run has then already waited a long time for one.
         if !was_expected {
-            verdict.counts.insert(MISSED_COUNT, 1);
+            verdict.counts.missed_count = Some(1);
         }
         verdict.add_not_tested(NotTested::new(
             missing,

@@ -26,7 +26,6 @@ use plimsoll_checkers_core::timeline::{InstanceProcessId, SentRequest};
 use self::completion::Completion;
 pub(super) use self::completion::Matching;
 pub(super) use self::coverage::report;
-pub use self::coverage::{EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT};
 use crate::input_requests::InputRequests;
 use crate::{Facts, Input};
 

@@ -6,9 +6,8 @@ use plimsoll_checkers_core::history::{Observation, Op, OpType, Process};
 use plimsoll_checkers_core::verdict::{ModelVerdict, Validity};
 use serde_json::json;
 
-use super::{EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT};
+use crate::SINK;
 use crate::test_run::TestRun;
-use crate::{MISSED_COUNT, SINK};
 
 const INPUTS: [i64; 3] = [1, 2, 3];
 
@@ -16,10 +15,6 @@ fn run(expect: &str, script: &str) -> TestRun {
     let mut run = TestRun::new("app", json!({"expect": expect, "ordered": false}));
     run.feed(&INPUTS).play("start; fetch 1 3").play(script);
     run
-}
-
-fn count(verdict: &ModelVerdict, name: &str) -> u64 {
-    verdict.counts.get(name).copied().unwrap_or(0)
 }
 
 #[test]
@@ -46,7 +41,11 @@ fn a_commit_is_early_if_it_passes_an_input_without_an_acknowledged_output() {
         let verdict = run("at-least-once", script)
             .finish(&INPUTS, &INPUTS)
             .check();
-        assert_eq!(count(&verdict, EARLY_COMMIT_COUNT), expected, "{script}");
+        assert_eq!(
+            verdict.counts.early_commit_count.unwrap_or(0),
+            expected,
+            "{script}"
+        );
         assert_eq!(verdict.valid(), Validity::Valid, "{script}");
     }
 }
@@ -61,7 +60,11 @@ fn a_commit_need_not_wait_for_an_output_that_only_a_frozen_owner_sends() {
             ..ControlRuns::default()
         };
         run.push(control_runs.to_op());
-        count(&run.finish(&INPUTS, &INPUTS).check(), EARLY_COMMIT_COUNT)
+        run.finish(&INPUTS, &INPUTS)
+            .check()
+            .counts
+            .early_commit_count
+            .unwrap_or(0)
     };
     let merged = "start; fetch 1 3; send 2 3; commit 3";
 
@@ -94,7 +97,7 @@ fn an_input_whose_output_is_still_missing_is_not_called_recovered() {
             .push(control_runs.to_op())
             .finish(&INPUTS, outputs)
             .check();
-        assert_eq!(count(&verdict, EARLY_CRASH_COUNT), 1);
+        assert_eq!(verdict.counts.early_crash_count.unwrap_or(0), 1);
         let has_note = verdict.notes.iter().any(|note| note.contains("recovered"));
         assert_eq!(has_note, is_recovered, "{:?}", verdict.reason());
     }
@@ -127,9 +130,17 @@ fn an_aimed_crash_passes_only_if_it_hit_an_early_commit_or_there_was_none() {
             .play(after)
             .finish(&INPUTS, &INPUTS)
             .check();
-        assert_eq!(count(&verdict, EARLY_CRASH_COUNT), crashes, "{before}");
+        assert_eq!(
+            verdict.counts.early_crash_count.unwrap_or(0),
+            crashes,
+            "{before}"
+        );
         assert_eq!(verdict.valid() == Validity::Valid, is_tested, "{before}");
-        assert_eq!(count(&verdict, MISSED_COUNT) == 0, is_tested, "{before}");
+        assert_eq!(
+            verdict.counts.missed_count.unwrap_or(0) == 0,
+            is_tested,
+            "{before}"
+        );
     }
 }
 
@@ -147,7 +158,7 @@ fn a_long_search_that_missed_is_not_tested_and_not_repeated() {
     let verdict = run.finish(&INPUTS, &INPUTS).check();
     let mut not_tested = verdict.not_tested.iter();
     assert!(not_tested.any(|entry| entry.missing.contains("no crash hit")));
-    assert_eq!(count(&verdict, MISSED_COUNT), 0);
+    assert_eq!(verdict.counts.missed_count.unwrap_or(0), 0);
 }
 
 #[test]
@@ -170,7 +181,7 @@ fn an_application_that_may_lose_inputs_may_commit_early() {
     run.fault("kill-client", "app-1")
         .play("start; fetch 2 3; commit 3; send 2 3");
     let verdict = run.finish(&INPUTS, &INPUTS).check();
-    assert_eq!(count(&verdict, EARLY_COMMIT_COUNT), 0);
+    assert_eq!(verdict.counts.early_commit_count.unwrap_or(0), 0);
     assert_eq!(verdict.valid(), Validity::Valid);
 }
 
@@ -194,7 +205,11 @@ fn without_ids_a_commit_is_early_if_nothing_was_sent_and_no_input_is_filtered_ou
         let mut run = run("at-least-once", script);
         run.push(control_runs.to_op()).push(outputs.to_op());
         let verdict = run.finish(&INPUTS, &[]).check();
-        assert_eq!(count(&verdict, EARLY_COMMIT_COUNT), expected, "{script}");
+        assert_eq!(
+            verdict.counts.early_commit_count.unwrap_or(0),
+            expected,
+            "{script}"
+        );
     }
 }
 
@@ -243,7 +258,7 @@ fn a_sink_shows_no_early_commits_but_its_rows_show_their_order() {
         let mut run = run("at-least-once", "commit 3; kill; start");
         let verdict = check_sink(&mut run, rows);
         assert_eq!(kinds(&verdict), [expected]);
-        assert_eq!(count(&verdict, EARLY_COMMIT_COUNT), 0);
+        assert_eq!(verdict.counts.early_commit_count.unwrap_or(0), 0);
     }
 }
 

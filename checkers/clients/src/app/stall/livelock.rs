@@ -123,8 +123,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::learn_control_runs;
     use crate::test_run::TestRun;
-    use crate::{BACKLOG_COUNT, MISSED_COUNT, learn_control_runs};
 
     const INPUTS: [i64; 4] = [1, 2, 3, 4];
 
@@ -239,8 +239,8 @@ mod tests {
             let verdict = run.finish(&INPUTS, outputs).check();
             assert_eq!(verdict.totals.lost_acked, Some(lost));
             assert_eq!(verdict.valid() == Validity::Valid, lost == 0);
-            assert!(!verdict.counts.contains_key(MISSED_COUNT));
-            assert!(!verdict.counts.contains_key(BACKLOG_COUNT));
+            assert!(verdict.counts.missed_count.is_none());
+            assert!(verdict.counts.backlog_count.is_none());
         }
     }
 }

@@ -152,7 +152,7 @@ fn report_coverage(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
     }
     let calls: u64 = counts.iter().map(|(_, count)| count).sum();
     let resizes = history.observations::<TopicResize>().count() as u64;
-    verdict.counts.insert("processed", records);
+    verdict.counts.processed = Some(records);
     verdict.metric("topic changes", Some(resizes), Unit::Count);
     let [calls, records] = [calls, records].map(with_separators);
     verdict.set_summary(format!(

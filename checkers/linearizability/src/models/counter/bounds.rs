@@ -60,8 +60,8 @@ pub(super) fn check(history: &History, counter: &Counter, verdict: &mut ModelVer
         }
         reads.push(entry);
     }
-    verdict.counts.insert("read_count", reads.len() as u64);
-    verdict.counts.insert("error_count", errors.len() as u64);
+    verdict.counts.read_count = Some(reads.len() as u64);
+    verdict.counts.error_count = Some(errors.len() as u64);
     verdict.details.insert("reads", Json::Array(reads));
     verdict.details.insert("errors", Json::Array(errors));
 }

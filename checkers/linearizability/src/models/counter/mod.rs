@@ -97,9 +97,7 @@ fn check_order(
         verdict.add_not_tested(format!(
             "the search gave up before it found a linearization; {by_sums}, and no two reads contradict each other"
         ));
-        verdict
-            .counts
-            .insert("unchecked_read_count", sums.unchecked);
+        verdict.counts.unchecked_read_count = Some(sums.unchecked);
     }
 }
 

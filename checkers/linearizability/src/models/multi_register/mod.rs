@@ -33,7 +33,7 @@ pub(super) fn check(
     let mut verdict =
         check_subhistories(history, model, &subhistories, &read, read.outcomes, options);
     let names = read.names.len() as u64;
-    verdict.counts.insert("registers_count", names);
+    verdict.counts.registers_count = Some(names);
     verdict.details.insert("initial", read.initial.clone());
     Ok(verdict)
 }

@@ -30,7 +30,7 @@ pub(super) fn check(
     require_known_ops(history, Model::Queue)?;
     let queue = parse::read(history)?;
     let mut verdict = ModelVerdict::of(Model::Queue);
-    verdict.counts.extend(queue.counts());
+    verdict.counts = queue.counts();
     verdict.refutable_reads = queue.dequeues() as u64;
     for violation in unwritten_values(&queue) {
         verdict.add(violation.into_finding(history));

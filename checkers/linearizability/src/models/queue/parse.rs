@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::history::{History, HistoryError, OpType};
+use plimsoll_checkers_core::verdict::Counts;
 use serde_json::Value as Json;
 
 use super::NEVER;
@@ -53,13 +54,14 @@ pub(super) struct Queue {
 }
 
 impl Queue {
-    pub(super) fn counts(&self) -> [(&'static str, u64); 4] {
-        [
-            ("attempt_count", self.attempts),
-            ("acknowledged_count", self.acknowledged),
-            ("ok_count", self.dequeues() as u64),
-            ("info_count", self.open_dequeues.len() as u64),
-        ]
+    pub(super) fn counts(&self) -> Counts {
+        Counts {
+            attempt_count: Some(self.attempts),
+            acknowledged_count: Some(self.acknowledged),
+            ok_count: Some(self.dequeues() as u64),
+            info_count: Some(self.open_dequeues.len() as u64),
+            ..Counts::default()
+        }
     }
 
     pub(super) fn dequeues(&self) -> usize {

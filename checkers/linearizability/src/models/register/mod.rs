@@ -37,7 +37,7 @@ pub(super) fn check(
             .iter()
             .flat_map(|subhistory| &subhistory.ops);
         let observed = observed.filter(|op| op.is_failed_cas()).count() as u64;
-        verdict.counts.insert("failed_cas_observed_count", observed);
+        verdict.counts.failed_cas_observed_count = Some(observed);
     }
     Ok(verdict)
 }

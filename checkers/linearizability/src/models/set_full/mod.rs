@@ -117,19 +117,14 @@ impl SetTracker {
         } else if stable.is_empty() {
             verdict.add_not_tested("no element was observed to be stable");
         }
-        let counts = [
-            ("attempt_count", all.len()),
-            ("acknowledged_count", acknowledged(&all)),
-            ("stable_count", stable.len()),
-            ("lost_count", lost.len()),
-            ("never_read_count", never_read.len()),
-            ("stale_count", stale.len()),
-            ("duplicated_count", self.duplicated.len()),
-            ("unexpected_count", self.unexpected.len()),
-        ];
-        verdict
-            .counts
-            .extend(counts.map(|(name, count)| (name, count as u64)));
+        verdict.counts.attempt_count = Some(all.len() as u64);
+        verdict.counts.acknowledged_count = Some(acknowledged(&all) as u64);
+        verdict.counts.stable_count = Some(stable.len() as u64);
+        verdict.counts.lost_count = Some(lost.len() as u64);
+        verdict.counts.never_read_count = Some(never_read.len() as u64);
+        verdict.counts.stale_count = Some(stale.len() as u64);
+        verdict.counts.duplicated_count = Some(self.duplicated.len() as u64);
+        verdict.counts.unexpected_count = Some(self.unexpected.len() as u64);
         verdict.details.insert("lost", values(&lost));
         verdict.details.insert("never_read", values(&never_read));
         verdict.details.insert("stale", values(&stale));

@@ -160,15 +160,16 @@ fn count(
         ops.filter(|op| !op.is_info() && wanted(op)).count() as u64
     };
     verdict.refutable_reads = count_ops(|op| !op.is_blind());
-    verdict.counts = Counts::from([
-        ("ok_count", outcomes.ok),
-        ("fail_count", outcomes.fail),
-        ("info_count", outcomes.info),
-        ("unchecked_read_count", outcomes.unchecked_reads),
-        ("keys_count", subhistories.len() as u64),
-        ("reads_count", count_ops(RegisterOp::is_read)),
-        ("steps_count", steps),
-    ]);
+    verdict.counts = Counts {
+        ok_count: Some(outcomes.ok),
+        fail_count: Some(outcomes.fail),
+        info_count: Some(outcomes.info),
+        unchecked_read_count: Some(outcomes.unchecked_reads),
+        keys_count: Some(subhistories.len() as u64),
+        reads_count: Some(count_ops(RegisterOp::is_read)),
+        steps_count: Some(steps),
+        ..Counts::default()
+    };
 }
 
 /// Returns the strongest consistency level that was established.

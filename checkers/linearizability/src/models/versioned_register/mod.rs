@@ -33,9 +33,7 @@ pub(super) fn check(
     let initial = options.initial.clone().unwrap_or(Json::Null);
     let mut verdict = ModelVerdict::of(Model::VersionedRegister);
     let subhistories = parse::read(history)?;
-    verdict
-        .counts
-        .insert("keys_count", subhistories.len() as u64);
+    verdict.counts.keys_count = Some(subhistories.len() as u64);
     for subhistory in &subhistories {
         check_key(history, subhistory, &initial, &mut verdict);
     }

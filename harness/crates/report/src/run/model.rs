@@ -145,9 +145,9 @@ fn metrics(context: &Context<'_>, verdict: &ModelVerdict) -> Vec<Fact> {
         let reads = count(verdict.refutable_reads);
         metrics.push(Fact::new("reads that could refute it", reads));
     }
-    for (name, number) in verdict.counts.iter() {
+    for (name, number) in verdict.counts.named() {
         let label = count_label(verdict.model, name.trim_end_matches("_count"));
-        metrics.extend(label.map(|label| Fact::new(&label.replace('_', " "), count(*number))));
+        metrics.extend(label.map(|label| Fact::new(&label.replace('_', " "), count(number))));
     }
     let downtime = verdict.totals.unavailable_ms;
     metrics.extend(downtime.map(|ms| Fact::new("downtime", outage_ms(ms))));

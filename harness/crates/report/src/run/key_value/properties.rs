@@ -90,8 +90,10 @@ fn reads(verdict: &StoreVerdict, level: ReadLevel, consistency: &ReadConsistency
 }
 
 fn durability(verdict: &StoreVerdict) -> Option<Item> {
-    let number = |name: &str| verdict.counts.get(name).copied().unwrap_or(0);
-    let (acked, lost) = (number("acknowledged_count"), number("gone_count"));
+    let (acked, lost) = (
+        verdict.counts.acknowledged_count.unwrap_or(0),
+        verdict.counts.gone_count.unwrap_or(0),
+    );
     if verdict.convergence.agreed.is_none() || acked == 0 {
         return None;
     }
@@ -103,7 +105,10 @@ fn durability(verdict: &StoreVerdict) -> Option<Item> {
         return Some(Item::new(Status::Valid, text));
     }
     let loss = format!("{} of {acked} {} lost", count(lost), was_or_were(lost));
-    let text = match (verdict.model, lost.saturating_sub(number("lost_count"))) {
+    let text = match (
+        verdict.model,
+        lost.saturating_sub(verdict.counts.lost_count.unwrap_or(0)),
+    ) {
         (Model::Counter, _) => format!("After {acked}, the counters are off by {}.", count(lost)),
         (_, 0) => format!("{loss}."),
         (_, older) => format!(
