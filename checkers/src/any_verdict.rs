@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_clients::library_causes::{self, ExampleFinding};
-use plimsoll_checkers_core::coverage::NotTested;
+use plimsoll_checkers_core::coverage::{NotTested, Reason};
 use plimsoll_checkers_core::finding::{Anomaly, Finding, Property};
 use plimsoll_checkers_core::history::{History, Model};
 use plimsoll_checkers_core::measures::{Latency, Outages};
@@ -52,14 +52,18 @@ impl AnyVerdict {
         verdict.counts.examined_count = Some(ops_examined as u64);
         for finding in findings {
             if finding.anomaly.has(Property::AboutProgress) && !finding.is_permitted() {
-                verdict
-                    .add_not_tested(format!("{checker}: progress stopped ({})", finding.anomaly));
+                verdict.add_not_tested(Reason::ProgressStopped {
+                    checker: checker.to_owned(),
+                    anomaly: finding.anomaly,
+                });
             }
             verdict.add(finding);
         }
         verdict.add_undecided();
         if ops_examined == 0 {
-            verdict.add_not_tested(format!("{checker}: no operation was examined"));
+            verdict.add_not_tested(Reason::NothingExamined {
+                checker: checker.to_owned(),
+            });
         }
         verdict.summarize();
         Self::Model(verdict)
@@ -68,13 +72,16 @@ impl AnyVerdict {
     /// Returns the verdict of a custom checker that could not reach a conclusion.
     pub fn unknown(checker: &str, reason: &str) -> Self {
         let mut verdict = ModelVerdict::named(Model::Custom, checker);
-        verdict.add_not_tested(format!("{checker}: {reason}"));
+        verdict.add_not_tested(Reason::CustomChecker {
+            checker: checker.to_owned(),
+            reason: reason.to_owned(),
+        });
         Self::Model(verdict)
     }
 
     /// Records something that the verdict does not cover. That makes it unknown unless it is invalid.
     pub fn add_not_tested(&mut self, reason: &str) {
-        with_inner!(self, verdict => verdict.add_not_tested(reason));
+        with_inner!(self, verdict => verdict.add_not_tested(Reason::quoted(reason)));
     }
 
     /// Adds the findings and counts of `other`, and what it did not test.

@@ -44,7 +44,9 @@ pub use checker::{
 };
 pub use plimsoll_checkers_clients as clients;
 pub use plimsoll_checkers_core::cause::{Cause, CauseKind, CauseSummary, Component, LossCause};
-pub use plimsoll_checkers_core::coverage::{Conclusion, Coverage, NotTested, missing_features};
+pub use plimsoll_checkers_core::coverage::{
+    Conclusion, Coverage, NotTested, Reason, missing_features,
+};
 pub use plimsoll_checkers_core::finding::{
     Anomaly, Decision, Effect, Family, Finding, Permitted, Property, Recommendation,
 };

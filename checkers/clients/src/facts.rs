@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted};
 use plimsoll_checkers_core::guarantees::{Guarantees, Scope};
 use plimsoll_checkers_core::history::events::topic_of;
@@ -373,18 +374,19 @@ impl<'h> Facts<'h> {
     }
 
     /// Explains why the absence of a record proves nothing, if that is so.
-    pub fn incomplete_reason(&self) -> Option<String> {
+    pub fn incomplete_reason(&self) -> Option<Reason> {
         let Some(drain) = &self.drain else {
-            return Some("the run ended before the input was processed".to_owned());
+            return Some(Reason::EndedBeforeDrain);
         };
         if !drain.drained {
             let reason = drain.reason.as_deref().unwrap_or("no reason was recorded");
             let blocked = self
                 .blocked_call()
                 .map_or(String::new(), describe_blocked_call);
-            return Some(format!(
-                "the input was not fully processed: {reason}{blocked}"
-            ));
+            return Some(Reason::NotDrained {
+                reason: reason.to_owned(),
+                blocked,
+            });
         }
         let input_failure = self.input_log.failure();
         if self.info.output.is_none() {
@@ -478,16 +480,19 @@ impl<'h> FinalRead<'h> {
     }
 
     /// Explains why the read is incomplete, if it is.
-    pub fn failure(&self) -> Option<String> {
+    pub fn failure(&self) -> Option<Reason> {
         for result in self.results.values() {
             if let Some(error) = &result.error {
-                return Some(format!("the final read of {} failed: {error}", result.key));
+                return Some(Reason::FinalReadFailed {
+                    key: result.key.clone(),
+                    error: error.clone(),
+                });
             }
         }
         if self.complete {
             return None;
         }
-        Some("the final read did not finish".to_owned())
+        Some(Reason::FinalReadUnfinished)
     }
 }
 

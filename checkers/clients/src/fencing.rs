@@ -3,6 +3,7 @@
 //! `FENCED_LEADER_EPOCH` says that the partition has a newer epoch, and a correct client may wait until
 //! its metadata shows it (KIP-320). If a fault made the error up, only a later election ends that wait.
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Decision, Finding, Permitted};
 use plimsoll_checkers_core::history::events::{
     Rejection, RejectionError, ScenarioIncomplete, Stall,
@@ -21,13 +22,13 @@ pub(super) fn leave_undecided_if_fenced(facts: &Facts<'_>, stall: Finding) -> Fi
         None => input_partitions(facts).find(is_waiting),
     };
     match fenced.map(reason) {
-        Some(reason) => stall.decided(Decision::new(Permitted::Undecided, reason)),
+        Some(reason) => stall.decided(Decision::new(Permitted::Undecided, reason.to_string())),
         None => stall,
     }
 }
 
 /// Says why a run gave up on its consumers, if they may have been waiting for an epoch.
-pub(super) fn timeout_reason(facts: &Facts<'_>) -> Option<String> {
+pub(super) fn timeout_reason(facts: &Facts<'_>) -> Option<Reason> {
     let mut ends = facts.history.observations::<ScenarioIncomplete>();
     let have_consumers_stalled = ends.any(|(_, end)| end.stall == Some(Stall::Consumers));
     if facts.failed_drain().is_none() && !have_consumers_stalled {
@@ -43,10 +44,10 @@ fn input_partitions<'f>(facts: &'f Facts<'_>) -> impl Iterator<Item = &'f str> {
     partitions.filter(|partition| facts.info.is_input(partition))
 }
 
-fn reason(partition: &str) -> String {
-    format!(
-        "a fault returned FENCED_LEADER_EPOCH, and no newer epoch of {partition} was observed after its heal, so a correct client may still be waiting for one (KIP-320)"
-    )
+fn reason(partition: &str) -> Reason {
+    Reason::AwaitedEpoch {
+        partition: partition.to_owned(),
+    }
 }
 
 /// Returns whether `member` may still be waiting for an epoch of `partition` at `now_ns`. `None` stands

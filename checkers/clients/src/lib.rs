@@ -76,7 +76,7 @@ pub(crate) use observed::Observed;
 pub use probes::Probes;
 pub(crate) use verdict::PipelineVerdict;
 
-use plimsoll_checkers_core::coverage::missing_features;
+use plimsoll_checkers_core::coverage::{missing_features, Reason};
 use plimsoll_checkers_core::history::{History, HistoryError};
 use plimsoll_checkers_core::measures::{Outages, PartitionOutages};
 use plimsoll_checkers_core::timeline::Timeline;
@@ -91,9 +91,9 @@ use plimsoll_checkers_core::verdict::{ModelVerdict, Unit};
 pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, HistoryError> {
     let facts = Facts::new(history, timeline)?;
     let mut verdict = PipelineVerdict::new(&facts.info.workload);
-    if let Some(reason) = missing_features(history) {
+    if let Some(explanation) = missing_features(history) {
         // A subject that did not get what it asked for may misbehave for that reason alone.
-        verdict.add_not_tested(reason);
+        verdict.add_not_tested(Reason::MissingFeatures { explanation });
         input::check(&facts, &mut verdict);
         return Ok(verdict.finish());
     }

@@ -3,6 +3,7 @@
 //! A replica may lag while a key is being written, so keys with writes in flight during the final
 //! read are not reported. This module also measures the time to converge after the last fault.
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::Anomaly;
 use serde::{Deserialize, Serialize};
 
@@ -27,7 +28,7 @@ pub struct Convergence {
 pub(super) fn find(
     indexed: &HistoryIndex<'_>,
     findings: &mut FindingCollector,
-    not_tested: &mut Vec<String>,
+    not_tested: &mut Vec<Reason>,
 ) -> Convergence {
     let Some(last) = indexed.replicas.last() else {
         return Convergence::default();
@@ -43,10 +44,7 @@ pub(super) fn find(
         });
     }
     if settled.is_empty() && !late.is_empty() {
-        not_tested.push(format!(
-            "{} keys were still being written when the replicas were last compared",
-            late.len()
-        ));
+        not_tested.push(Reason::LateWrites { keys: late.len() });
     }
     let complete = indexed.replicas.rounds.iter();
     let complete = complete.filter(|round| indexed.replicas.is_complete(round));

@@ -1,7 +1,7 @@
 //! The reasons why a key-value run without violations can be inconclusive.
 
 use plimsoll_checkers_core::coverage::{
-    FaultCoverage, NotTested, faults_incomplete, harness_failure,
+    FaultCoverage, NotTested, Reason, faults_incomplete, harness_failure,
 };
 use plimsoll_checkers_core::guarantees::{GuaranteedLevel, StoreGuarantees};
 use plimsoll_checkers_core::verdict::Validity;
@@ -24,17 +24,17 @@ pub(super) fn collect(
         .iter()
         .any(|access| access.read.is_none() && access.outcome == AccessOutcome::Ok);
     if indexed.accesses.is_empty() {
-        not_tested.push("the history contains no client operations".into());
+        not_tested.push(Reason::NoOperations.into());
     } else if !acked {
-        not_tested.push("no write was acknowledged, so nothing was tested".into());
+        not_tested.push(Reason::NoWriteAcknowledged.into());
     } else if analysis.lost == 0 && harness_failure(indexed.history).is_none() {
         not_tested.extend(exercised(indexed).missed_goal(indexed.history.header()));
     }
     if (guarantees.keeps_acknowledged || guarantees.converges) && convergence.agreed.is_none() {
         not_tested.push(if indexed.replicas.rounds.is_empty() {
-            "the replicas were not read at the end of the run".into()
+            Reason::ReplicasNotRead.into()
         } else {
-            "the final read did not finish on every replica".into()
+            Reason::ReplicasPartlyRead.into()
         });
     }
     let consistency = covered_reads.and_then(|covered_reads| analysis.levels.get(&covered_reads));
@@ -45,14 +45,10 @@ pub(super) fn collect(
     };
     let level = guarantees.level.name();
     match (order, consistency) {
-        (None, _) => not_tested.push(NotTested::from(format!(
-            "no successful read is covered by the guarantee of {level} reads"
-        ))),
-        (Some(Validity::Unknown), _) => not_tested.push(NotTested::from(format!(
-            "the checker could not determine whether reads were {level}"
-        ))),
+        (None, _) => not_tested.push(Reason::NoCoveredRead { level }.into()),
+        (Some(Validity::Unknown), _) => not_tested.push(Reason::UndeterminedLevel { level }.into()),
         (_, None) if guarantees.level == GuaranteedLevel::Sessions => {
-            not_tested.push("no read succeeded, so the session guarantees were not tested".into());
+            not_tested.push(Reason::SessionsWithoutRead.into());
         }
         _ => {}
     }
@@ -64,11 +60,13 @@ pub(super) fn collect(
             .map(|anomaly| anomaly.name()),
     );
     if !unverified.is_empty() {
-        not_tested.push(NotTested::from(format!(
-            "{} findings ({}) failed verification; this is a bug in the checker",
-            analysis.findings.unverified.values().sum::<u64>(),
-            unverified.join(", ")
-        )));
+        not_tested.push(
+            Reason::UnverifiedStoreFindings {
+                findings: analysis.findings.unverified.values().sum::<u64>(),
+                anomalies: unverified.join(", "),
+            }
+            .into(),
+        );
     }
     not_tested
 }

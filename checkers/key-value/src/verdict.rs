@@ -6,7 +6,9 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::{Cause, CauseKind, Component, LossCause};
-use plimsoll_checkers_core::coverage::{NotTested, UNRELIABLE_RUN, harness_failure, stopped};
+use plimsoll_checkers_core::coverage::{
+    NotTested, Reason, UNRELIABLE_RUN, harness_failure, stopped,
+};
 use plimsoll_checkers_core::finding::{
     Anomaly, Decision, Finding, Permitted, Property, Recommendation,
 };
@@ -86,7 +88,7 @@ pub(super) fn check(
     configured: &Store,
     mut analysis: Analysis,
     measured: Measurements,
-    not_tested: Vec<String>,
+    not_tested: Vec<Reason>,
 ) -> StoreVerdict {
     let guarantees = store.guarantees;
     let data_state = DataState {

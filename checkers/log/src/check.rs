@@ -1,7 +1,8 @@
 //! The entry points of the log checker.
 
 use plimsoll_checkers_core::coverage::{
-    NotTested, faults_incomplete, harness_failure, missing_features, recorded_reason, stopped,
+    NotTested, Reason, faults_incomplete, harness_failure, missing_features, recorded_reason,
+    stopped,
 };
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::Unchecked;
@@ -119,19 +120,22 @@ pub fn check_transactions(
 }
 
 fn not_tested(facts: &Facts<'_>, measures: &Measures) -> Vec<NotTested> {
-    let mut not_tested = Vec::from_iter(missing_features(facts.history).map(NotTested::from));
+    let mut not_tested = Vec::<NotTested>::from_iter(
+        missing_features(facts.history)
+            .map(|explanation| Reason::MissingFeatures { explanation }.into()),
+    );
     not_tested.extend(faults_incomplete(facts.history));
     if let Some(reason) = recorded_reason(facts.history, |event: Unchecked| event.reason) {
-        not_tested.push(reason.into());
+        not_tested.push(Reason::quoted(reason).into());
         return not_tested;
     }
     let mut ops = facts.history.ops().iter();
     if ops.all(|op| op.process == Process::Nemesis) {
-        not_tested.push("the history contains no client operations".into());
+        not_tested.push(Reason::NoOperations.into());
     } else if measures.attempted + measures.reads == 0 {
-        not_tested.push("the history contains no sends or polls".into());
+        not_tested.push(Reason::NoSendsOrPolls.into());
     } else if measures.acked == 0 && !read_unacknowledged_record(facts) {
-        not_tested.push("nothing was acknowledged, so nothing was tested".into());
+        not_tested.push(Reason::NothingAcknowledged.into());
     }
     if let Some((_, settled)) = facts
         .settled
@@ -139,7 +143,7 @@ fn not_tested(facts: &Facts<'_>, measures: &Measures) -> Vec<NotTested> {
         .filter(|(_, outcome)| !outcome.settled)
     {
         let unsettled = settled.unsettled.join(", ");
-        not_tested.push(format!("not recovered at the settle limit: {unsettled}").into());
+        not_tested.push(Reason::NotSettled { unsettled }.into());
     }
     if measures.is_from_proxy {
         not_tested.extend(FaultRequests::not_tested_in(facts.history, facts.timeline));
@@ -147,16 +151,13 @@ fn not_tested(facts: &Facts<'_>, measures: &Measures) -> Vec<NotTested> {
     if facts.has_final_reads {
         not_tested.extend(unread(facts, measures).into_iter().map(NotTested::from));
     } else if facts.history.header().is_some() && measures.attempted > 0 {
-        not_tested.push("the run ended before its final reads".into());
+        not_tested.push(Reason::NoFinalReads.into());
     }
     let unread = measures.unverified.saturating_sub(measures.removed.unread);
     if unread > 0 {
-        not_tested.push(format!("{unread} acknowledged records were never read").into());
+        not_tested.push(Reason::UnreadRecords { unread }.into());
     } else if measures.acked > 0 && measures.unverified == measures.acked {
-        not_tested.push(
-            "every acknowledged record was removed before it was read; raise the retention limits"
-                .into(),
-        );
+        not_tested.push(Reason::AllRecordsRemoved.into());
     }
     // Any other reason is more specific, and can be why the faults had no visible effect.
     if not_tested.is_empty() && measures.lost_acked == 0 && harness_failure(facts.history).is_none()
@@ -176,7 +177,7 @@ fn read_unacknowledged_record(facts: &Facts<'_>) -> bool {
 }
 
 /// Describes each partition whose replicas were not all read up to the barrier.
-fn unread(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
+fn unread(facts: &Facts<'_>, measures: &Measures) -> Vec<Reason> {
     let mut unread = Vec::new();
     for partition in &facts.partitions {
         if !partition.needs_final_log(measures.is_from_proxy) {
@@ -185,19 +186,24 @@ fn unread(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
         let complete = partition.complete_finals().count();
         let expected = partition.replication_factor.unwrap_or(1);
         if partition.barrier.is_none() {
-            unread.push(format!("{} has no acknowledged barrier", partition.key));
+            unread.push(Reason::NoBarrier {
+                key: partition.key.to_owned(),
+            });
         } else if complete == 0 {
-            unread.push(format!("{} was not read to its barrier", partition.key));
+            unread.push(Reason::NotReadToBarrier {
+                key: partition.key.to_owned(),
+            });
         } else if let Some(offset) = partition.uncovered_offset() {
-            unread.push(format!(
-                "a final read of {} did not cover offset {offset}, which is known to have held a record",
-                partition.key
-            ));
+            unread.push(Reason::UncoveredOffset {
+                key: partition.key.to_owned(),
+                offset,
+            });
         } else if complete < expected {
-            unread.push(format!(
-                "only {complete} of {expected} replicas of {} were read to its barrier",
-                partition.key
-            ));
+            unread.push(Reason::UnreadReplicas {
+                key: partition.key.to_owned(),
+                complete,
+                expected,
+            });
         }
     }
     unread

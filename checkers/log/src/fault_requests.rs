@@ -16,7 +16,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeBounds;
 
-use plimsoll_checkers_core::coverage::NotTested;
+use plimsoll_checkers_core::coverage::{NotTested, Reason};
 use plimsoll_checkers_core::history::events::topic_of;
 use plimsoll_checkers_core::history::request_log::{Api, Request};
 use plimsoll_checkers_core::history::{FaultEffect, History, Op, OpType};
@@ -24,8 +24,6 @@ use plimsoll_checkers_core::timeline::{
     FaultWindow, Leaders, PartitionLeaders, Requests, SentRequest, Timeline,
 };
 
-const RECOMMENDATION: &str = "Send records while the fault lasts. A client on an asyncio event loop cannot \
-                      send during a blocking call, so await the methods of kafka.aio there";
 /// The target of a fault that matters without a replica.
 const CONTROLLER_ROLE: &str = "controller";
 /// The requests to which any broker would give the same response.
@@ -225,10 +223,12 @@ impl FaultRequests {
     pub fn erased(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<NotTested> {
         let mut topics = self.led.intersection(&self.deleted_after);
         let topic = topics.find(|topic| is_checked(topic))?;
-        Some(NotTested::new(
-            format!("a client deleted {topic} after a fault on its leader, which hides any loss"),
-            "Check before you delete it, or name the topics to check",
-        ))
+        Some(
+            Reason::DeletedAfterFault {
+                topic: topic.to_owned(),
+            }
+            .into(),
+        )
     }
 
     /// Returns `reason`, which says that clients sent nothing, only if the request log can show that.
@@ -236,10 +236,10 @@ impl FaultRequests {
         if !self.is_log_incomplete {
             return reason;
         }
-        NotTested::from(format!(
-            "the request log is incomplete, so it is unknown whether {} met a request",
-            self.describe()
-        ))
+        Reason::IncompleteRequestLog {
+            fault: self.describe(),
+        }
+        .into()
     }
 
     /// Names the fault, as in "the network partition of n1".
@@ -258,12 +258,8 @@ impl FaultRequests {
             let written = &self.sent_since_start | &self.sent_last;
             let is_elsewhere =
                 !written.is_empty() && !written.iter().any(|topic| is_checked(topic));
-            return (is_elsewhere && self.fetches.is_empty()).then(|| {
-                NotTested::new(
-                    format!("from {fault} on, clients have written only to unchecked topics"),
-                    "Keep other producers from using up the fault",
-                )
-            });
+            return (is_elsewhere && self.fetches.is_empty())
+                .then(|| Reason::OnlyUncheckedWrites { fault }.into());
         }
         // A node that keeps its memory threatens earlier records only by a failover.
         let threatened = if description.freezes_node() || description.affects_links() {
@@ -276,24 +272,14 @@ impl FaultRequests {
             return None;
         }
         if self.requests(is_checked) == 0 && self.fetches.is_empty() && !self.has_waiting_client {
-            return Some(NotTested::new(
-                format!(
-                    "{fault} met no request for a checked topic, and put no earlier record at risk"
-                ),
-                "Send records before the fault and while it lasts",
-            ));
+            return Some(Reason::FaultMetNoRequest { fault }.into());
         }
         let mut topics = self.hosted.union(&self.sent_to_target);
         let is_involved = topics.any(|topic| is_checked(topic))
             || self.fetches.keys().any(|key| window.has_target(key))
             || self.has_used_target
             || window.injection.role == CONTROLLER_ROLE;
-        (!is_involved).then(|| {
-            NotTested::new(
-                format!("{fault} hit no replica of a checked topic, and no request for one"),
-                "Target the leader of a partition that the test writes to",
-            )
-        })
+        (!is_involved).then(|| Reason::FaultHitNoReplica { fault }.into())
     }
 
     /// Explains why this network fault met no write, or no read of a test that only consumes, if that is so.
@@ -302,18 +288,12 @@ impl FaultRequests {
         let has_checked = |topics: &BTreeSet<String>| topics.iter().any(|topic| is_checked(topic));
         let only_consumes = !self.fetches.is_empty() && !has_checked(&self.sent_since_start);
         if !only_consumes && self.requests(is_checked) == 0 {
-            let (topic, recommendation) = if self.requests.is_empty() {
-                ("", RECOMMENDATION)
+            let reason = if self.requests.is_empty() {
+                Reason::NoWriteDuringFault { fault }
             } else {
-                (
-                    " to a checked topic",
-                    "Write to one while the fault lasts, or also check the topics that were written",
-                )
+                Reason::NoCheckedWriteDuringFault { fault }
             };
-            let missing = format!(
-                "no client sent a record{topic} during {fault}, so that fault tested no write"
-            );
-            return Some(NotTested::new(missing, recommendation));
+            return Some(reason.into());
         }
         let (has_met_target, requests, action) = if only_consumes {
             let has_met_target = self.fetches.keys().any(|key| self.window.has_target(key));
@@ -325,10 +305,15 @@ impl FaultRequests {
             return None;
         }
         let topic = self.led.iter().find(|topic| is_checked(topic))?;
-        Some(NotTested::new(
-            format!("during {fault}, clients sent {requests} only to other brokers"),
-            format!("Before the failover, {action} a partition of {topic} that the target leads"),
-        ))
+        Some(
+            Reason::RequestsToOtherBrokers {
+                fault,
+                requests,
+                action,
+                topic: topic.to_owned(),
+            }
+            .into(),
+        )
     }
 }
 

@@ -177,7 +177,7 @@ impl<'h> ControlRun<'h> {
     pub fn problem(&self) -> Option<String> {
         let facts = &self.facts;
         if let Some(reason) = facts.incomplete_reason() {
-            return Some(reason);
+            return Some(reason.to_string());
         }
         if facts
             .inputs_after_startup()

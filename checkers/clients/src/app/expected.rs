@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::history::pipeline::{
     ControlRuns, Diverted, Join, Malformed, Outputs, Shape, SideRole,
 };
@@ -209,23 +210,23 @@ impl Expected {
     }
 
     /// Says why `missing` outputs do not prove a loss: they can be merged, or unrecognized dead letters.
-    pub(crate) fn unproved_loss(&self, missing: u64) -> Option<String> {
+    pub(crate) fn unproved_loss(&self, missing: u64) -> Option<Reason> {
         if missing == 0 {
             return None;
         }
         let control_runs = self.control_runs.as_ref();
         if control_runs.is_some_and(|control_runs| control_runs.may_be_cached) {
-            return Some(format!(
-                "{missing} outputs are missing, but the runs without faults were too slow to show whether a cache merges totals; repeat the test on a less busy machine"
-            ));
+            return Some(Reason::PossibleCache { missing });
         }
         let (topic, count) = self
             .unrecognized
             .iter()
             .find(|(_, count)| **count >= missing)?;
-        Some(format!(
-            "{missing} outputs are missing, but {count} records in topic {topic} contain no recognizable input; copy the input's value or headers there"
-        ))
+        Some(Reason::UnrecognizedRecords {
+            missing,
+            count: *count,
+            topic: topic.to_string(),
+        })
     }
 
     /// Returns whether the application put inputs into the topic `name` instead of writing their outputs. A

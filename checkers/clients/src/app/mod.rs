@@ -72,7 +72,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::cause::Component;
-use plimsoll_checkers_core::coverage::NotTested;
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::pipeline::{Eviction, FullBacklog, Invariant, Shape};
 use plimsoll_checkers_core::history::{History, HistoryError};
@@ -136,10 +136,7 @@ fn check_output(
     verdict: &mut PipelineVerdict,
 ) -> Result<(), HistoryError> {
     match facts.expected.shape() {
-        Some(Shape::Unknown) => verdict.add_not_tested(NotTested::new(
-            "this is a control run, so its outputs were not checked",
-            "None is needed. An audit compares its other runs with this one",
-        )),
+        Some(Shape::Unknown) => verdict.add_not_tested(Reason::ControlRun),
         Some(shape) if shape.is_compared_as_whole() => {
             contents::check_all(facts, expectation, verdict)?
         }
@@ -182,9 +179,7 @@ fn check_progress(
         ));
         return;
     }
-    verdict.add_not_tested(format!(
-        "the application committed nothing of a backlog of {inputs} inputs per partition"
-    ));
+    verdict.add_not_tested(Reason::BacklogNotCommitted { inputs });
     stall::check(facts, requests, logs, verdict);
     crash_loop::check_without_offset(facts, logs, verdict);
     causes::add_causes(facts, requests, &EarlyCommits::default(), logs, verdict);

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::guarantees::Delivery;
 use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::pipeline::{FullBacklog, Shape};
@@ -13,10 +14,6 @@ use plimsoll_checkers_core::timeline::{
 use crate::input_requests::{InputRequests, fetched_ids};
 use crate::time::Period;
 use crate::{Facts, Input, PipelineVerdict};
-
-const LATE_PAUSE: &str = "the instance was paused only after it had sent its offsets, so no other instance \
-    could repeat its work, but those offsets had no generation to fence it; send them with the consumer's \
-    group metadata";
 
 pub(super) fn report(
     facts: &Facts<'_>,
@@ -58,7 +55,7 @@ fn report_missed_work(
     }
     verdict.counts.missed_count = Some(timings.len() as u64);
     if timings.contains(&Timing::AfterUnfencedOffsets) {
-        verdict.add_not_tested(LATE_PAUSE);
+        verdict.add_not_tested(Reason::LatePause);
     } else {
         verdict.note("no crash, pause or rebalance met an unfinished input that needs an output");
     }
@@ -94,10 +91,10 @@ fn report_hidden_losses(
         }
     }
     if let Some(first) = hidden.last() {
-        verdict.add_not_tested(format!(
-            "{} inputs were committed without an output (first id {first}), and only later inputs replaced them; a key that had stayed quiet would have lost its last update",
-            hidden.len()
-        ));
+        verdict.add_not_tested(Reason::ReplacedUpdates {
+            inputs: hidden.len(),
+            first: first.to_string(),
+        });
     }
 }
 

@@ -3,6 +3,7 @@
 //! They are not lost, but in production they would wait for a manual restart.
 
 use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::HistoryError;
 use plimsoll_checkers_core::history::pipeline::Restart;
@@ -49,9 +50,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
         verdict.add_with(Affected::Stalled(ids), finding);
     } else {
         // A retry may have been about to happen anyway.
-        verdict.add_not_tested(format!(
-            "{problem}; raise `settle-limit` to see whether it retries them by itself"
-        ));
+        verdict.add_not_tested(Reason::RestartedTooSoon { problem });
     }
     Ok(())
 }

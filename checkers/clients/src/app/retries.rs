@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::request_log::Reply;
@@ -30,7 +31,7 @@ pub(super) fn report(
     sends.retain(|request| facts.output_acks(request).is_some());
     if has_unprotected_order(facts, &sends) {
         verdict.counts.missed_count = Some(1);
-        verdict.add_not_tested("the producer is not idempotent and had several writes of one key in flight, so it kept their order only because no error hit the earlier one alone; set enable.idempotence=true");
+        verdict.add_not_tested(Reason::OrderKeptByChance);
     } else if !sends
         .iter()
         .any(|send| is_rejected(send) && has_later_input(facts, &sends, send))

@@ -13,6 +13,7 @@ mod tally;
 mod tests;
 
 use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::guarantees::Delivery;
 use plimsoll_checkers_core::history::Outcome;
@@ -97,7 +98,7 @@ pub(super) fn check(
 
 /// Detects ids that were extracted from the wrong field, such as a timestamp or a quantity. They
 /// would look like massive loss and duplication.
-fn misread_ids(facts: &Facts<'_>, output: &FinalRead<'_>, tally: &Tally<'_>) -> Option<String> {
+fn misread_ids(facts: &Facts<'_>, output: &FinalRead<'_>, tally: &Tally<'_>) -> Option<Reason> {
     if facts.expected.has_ids() {
         return None;
     }
@@ -107,46 +108,46 @@ fn misread_ids(facts: &Facts<'_>, output: &FinalRead<'_>, tally: &Tally<'_>) -> 
     if 4 * unknown_ids <= outputs && !has_few_ids {
         return None;
     }
-    Some(format!(
-        "the {outputs} outputs match only {} of {} inputs, so their ids may come from the wrong field; check --output-id",
-        tally.delivered, tally.acked
-    ))
+    Some(Reason::MisreadIds {
+        outputs,
+        matched: tally.delivered,
+        inputs: tally.acked,
+    })
 }
 
 /// Explains why the inputs without an output may not be lost, if there is such a reason.
-fn unproved_loss(facts: &Facts<'_>, output: &FinalRead<'_>, tally: &Tally<'_>) -> Option<String> {
+fn unproved_loss(facts: &Facts<'_>, output: &FinalRead<'_>, tally: &Tally<'_>) -> Option<Reason> {
     if let Some(failure) = output.failure() {
         return Some(failure);
     }
     if tally.delivered == 0 {
-        return Some("no output has the id of an input, so nothing was compared".to_owned());
+        return Some(Reason::NoOutputIds);
     }
     let missing = tally.missing_count();
     if missing == 0 {
         return None;
     }
     if let Some(Shape::Unreliable(_)) = facts.expected.shape() {
-        return Some(format!(
-            "{missing} inputs have no output, but it is not known whether they need one"
-        ));
+        return Some(Reason::UnknownNeedForOutput { missing });
     }
     if let Some(reason) = facts.expected.unproved_loss(missing) {
         return Some(reason);
     }
     let mut results = output.results.values();
     if let Some(read) = results.find(|result| facts.may_have_removed_records(result)) {
-        return Some(format!(
-            "{missing} inputs have no output, but retention or compaction may have removed it from {}",
-            read.key
-        ));
+        return Some(Reason::OutputsRemoved {
+            missing,
+            key: read.key.clone(),
+        });
     }
     let unrecognized = unrecognized(output);
     if unrecognized < missing {
         return None;
     }
-    Some(format!(
-        "{missing} inputs have no output, but {unrecognized} outputs have no recognizable id; check --output-id"
-    ))
+    Some(Reason::OutputsWithoutIds {
+        missing,
+        unrecognized,
+    })
 }
 
 fn unrecognized(output: &FinalRead<'_>) -> u64 {
@@ -213,10 +214,9 @@ fn measure(
         }
     }
     if tally.unverified > 0 {
-        verdict.add_not_tested(format!(
-            "{} inputs without an output were removed by retention or compaction, or were not awaited",
-            tally.unverified
-        ));
+        verdict.add_not_tested(Reason::InputsRemoved {
+            inputs: tally.unverified,
+        });
     }
 }
 

@@ -13,6 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::pipeline::Shape;
 
@@ -40,7 +41,7 @@ pub(crate) fn check(
         verdict.note("the outputs of an input key go to several partitions, so their order was checked only within each");
     }
     if overtaken.is_none() && output.complete {
-        verdict.add_not_tested("no output partition has separate outputs with the same key, so order was not tested; lower `keys`, or print one output per line");
+        verdict.add_not_tested(Reason::NoOrderToCompare);
     }
     overtaken
 }

@@ -1,5 +1,6 @@
 //! Totals, rebalance pauses and delivery latency.
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::history::member::CommitMode;
 use plimsoll_checkers_core::history::{Op, Outcome};
 use plimsoll_checkers_core::statistics::{quantile, with_separators};
@@ -15,7 +16,7 @@ use crate::{PipelineVerdict, pairs};
 pub(super) fn report(cx: &Context<'_>, group: &Group<'_>, verdict: &mut PipelineVerdict) {
     let partitions = || group.partitions.values();
     if partitions().all(|partition| partition.batches.is_empty()) {
-        verdict.add_not_tested("no member received a record");
+        verdict.add_not_tested(Reason::NothingReceived);
     }
     if cx.facts.input_log.complete {
         report_totals(cx, group, verdict);

@@ -4,6 +4,7 @@
 //! time since the cluster recovered counts, because a coordinator that is down aborts nothing.
 
 use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::Op;
 use plimsoll_checkers_core::history::events::Settled;
@@ -32,10 +33,9 @@ pub(super) fn check(
         let oldest =
             value.and_then(|value| transactions.all.iter().find(|txn| txn.has_record(value)));
         let Some(txn) = oldest.filter(|txn| is_overdue(facts, settings, txn, read.op)) else {
-            verdict.add_not_tested(format!(
-                "a transaction in {} was open during the final read",
-                read.key
-            ));
+            verdict.add_not_tested(Reason::OpenTransaction {
+                key: read.key.clone(),
+            });
             continue;
         };
         let message = format!(

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::txn::{EXPIRE, FENCE, READ_COMMITTED, READ_UNCOMMITTED};
 use plimsoll_checkers_core::verdict::Unit;
@@ -24,7 +25,7 @@ pub(super) fn record(
     };
     let committed = count(Outcome::Ok);
     if committed == 0 {
-        verdict.add_not_tested("no commit was acknowledged, so nothing was tested");
+        verdict.add_not_tested(Reason::NoCommit);
     }
     let provoked = |step| facts.history.ok_operations(step).count() as u64;
     let counts = &mut verdict.counts;
@@ -68,9 +69,10 @@ fn require_caught_up(facts: &Facts<'_>, reader: &'static str, verdict: &mut Pipe
     let behind = partitions
         .find(|(key, records)| highest.get(*key) < records.last().map(|last| &last.offset));
     if let Some((key, _)) = behind {
-        verdict.add_not_tested(format!(
-            "the {reader} consumer did not reach the end of {key}"
-        ));
+        verdict.add_not_tested(Reason::ReaderBehind {
+            reader: reader.to_owned(),
+            key: key.to_string(),
+        });
     }
 }
 

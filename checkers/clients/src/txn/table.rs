@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::{CauseKind, Component};
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Family, Finding};
 use plimsoll_checkers_core::history::pipeline::{TableRead, TableWrite};
 use plimsoll_checkers_core::history::{DataLoss, HistoryError, Outcome};
@@ -27,14 +28,14 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
         return Ok(());
     }
     if let Some(reason) = obstacle(facts, &reads) {
-        verdict.add_not_tested(format!("the compacted topic was not checked: {reason}"));
+        verdict.add_not_tested(Reason::CompactedTopicUnchecked { reason });
         return Ok(());
     }
     verdict.checked_family(Family::CompactedTopics);
     let removed = reads.iter().map(|read| read.removed_tombstones).max();
     verdict.metric("tombstones removed", removed, Unit::Count);
     if removed == Some(0) {
-        verdict.add_not_tested("the log cleaner removed no tombstone; make the run longer");
+        verdict.add_not_tested(Reason::NoTombstoneRemoved);
     }
     let (blocked, stable): (Vec<_>, Vec<_>) = reads.iter().partition(|read| read.lso < read.hw);
     for read in blocked {

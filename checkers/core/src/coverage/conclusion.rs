@@ -7,6 +7,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::Reason;
 use crate::verdict::Validity;
 
 /// Whether one part of a result was tested. What the user left out is not a part.
@@ -20,7 +21,9 @@ pub enum Coverage {
     NotApplicable,
 }
 
-/// What a result lacks to be a pass. It is displayed as `missing. recommendation`, without a final period.
+/// What a result lacks to be a pass: a [`Reason`] in words, as it is stored and shown.
+///
+/// It is displayed as `missing. recommendation`, without a final period.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotTested {
     /// A clause that says what was not tested, such as "no fault was injected".
@@ -30,37 +33,12 @@ pub struct NotTested {
     pub recommendation: Option<String>,
 }
 
-impl NotTested {
-    /// Creates an entry with a recommendation. Neither text has a final period.
-    pub fn new(missing: impl Into<String>, recommendation: impl Into<String>) -> Self {
+impl From<Reason> for NotTested {
+    fn from(reason: Reason) -> Self {
         Self {
-            missing: missing.into(),
-            recommendation: Some(recommendation.into()),
+            missing: reason.to_string(),
+            recommendation: reason.recommendation(),
         }
-    }
-
-    /// Returns the entry for a result whose records were all sent with acks=0.
-    pub fn without_acknowledgments(recommendation: &str) -> Self {
-        Self::new(
-            "acks=0 acknowledges nothing, so the loss of acknowledged records was not tested",
-            recommendation,
-        )
-    }
-}
-
-/// Wraps a reason that has no separate recommendation.
-impl From<String> for NotTested {
-    fn from(missing: String) -> Self {
-        Self {
-            missing,
-            recommendation: None,
-        }
-    }
-}
-
-impl From<&str> for NotTested {
-    fn from(missing: &str) -> Self {
-        missing.to_owned().into()
     }
 }
 
@@ -95,7 +73,7 @@ impl Conclusion {
             }
         }
         if !is_exercised && not_tested.is_empty() {
-            not_tested.push(NotTested::from("nothing was tested".to_owned()));
+            not_tested.push(Reason::NothingTested.into());
         }
         let valid = if has_violation {
             Validity::Invalid
@@ -131,10 +109,10 @@ mod tests {
     use super::*;
 
     fn untested() -> Coverage {
-        Coverage::NotTested(NotTested::new(
-            "no fault was injected",
-            "Raise --time-limit",
-        ))
+        Coverage::NotTested(NotTested {
+            missing: "no fault was injected".to_owned(),
+            recommendation: Some("Raise --time-limit".to_owned()),
+        })
     }
 
     #[test]

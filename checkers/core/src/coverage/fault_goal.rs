@@ -4,7 +4,7 @@
 //! records the goal of its random faults in the history's header, and a run that missed the goal is
 //! unknown.
 
-use super::NotTested;
+use super::{NotTested, Reason};
 use crate::history::{Header, Requirement};
 use crate::timeline::{FaultWindow, Leaders};
 
@@ -66,54 +66,31 @@ impl FaultCoverage {
     pub fn missed_goal(self, header: Option<&Header>) -> Option<NotTested> {
         let goal = header?.fault_goal?;
         if goal.requires == Requirement::Change {
-            return (self.changes_under_load == 0).then(|| {
-                NotTested::new(
-                    "the probe topic lost no broker and changed no leader or ISR while the clients ran, so fault tolerance was not tested",
-                    "Restart or upgrade the brokers that hold it while plimsoll watches, or run with --faults none for a baseline",
-                )
-            });
+            return (self.changes_under_load == 0).then(|| Reason::NoChangeUnderWatch.into());
         }
         if self.faults == 0 && self.is_from_proxy {
-            return Some(NotTested::new(
-                "none of the random faults was injected, so nothing was tested",
-                "Keep the clients running for longer, or lower fault-interval",
-            ));
+            return Some(Reason::NoRandomFault.into());
         }
-        let longer = format!(
-            "--time-limit {}",
-            goal.suggested_time_limit_ms.div_ceil(1000)
-        );
+        let time_limit_s = goal.suggested_time_limit_ms.div_ceil(1000);
         if self.faults == 0 {
-            return Some(NotTested::new(
-                "no fault was injected, so nothing was tested",
-                format!(
-                    "Run with {longer} or another --fault-target, or with --faults none for a baseline"
-                ),
-            ));
+            return Some(Reason::NoFault { time_limit_s }.into());
         }
         if self.were_idle {
-            return Some(NotTested::new(
-                "no write met any of the network faults, so nothing was tested",
-                "Raise --rate or --fault-interval",
-            ));
+            return Some(Reason::IdleNetworkFaults.into());
         }
         let missing = match goal.requires {
             Requirement::InstanceFault if self.instance_faults == 0 => {
-                return Some(NotTested::new(
-                    "no fault hit an instance, so its recovery was not tested",
-                    format!(
-                        "Run with {longer}, or with --fault-target broker to test only broker failures"
-                    ),
-                ));
+                return Some(Reason::NoInstanceFault { time_limit_s }.into());
             }
             Requirement::WorkingInstance if self.working_faults < INSTANCE_FAULTS_MIN => {
-                return Some(NotTested::new(
-                    format!(
-                        "only {} of the faults hit an instance that was processing records, and a verdict needs {INSTANCE_FAULTS_MIN}",
-                        self.working_faults
-                    ),
-                    format!("Run `plimsoll audit` with the same options, or run with {longer}"),
-                ));
+                return Some(
+                    Reason::FewFaultsDuringWork {
+                        faults: self.working_faults,
+                        needed: INSTANCE_FAULTS_MIN,
+                        time_limit_s,
+                    }
+                    .into(),
+                );
             }
             Requirement::Failover if self.leader_changes == 0 => "failover",
             Requirement::FailoverOrIsrShrink if self.leader_changes + self.isr_shrinks == 0 => {
@@ -121,21 +98,24 @@ impl FaultCoverage {
             }
             _ => return None,
         };
-        let recommendation = if self.longest_fault_ms / 2 < goal.detection_ms {
-            format!("Run with {longer}")
-        } else {
-            format!(
-                "Check that a majority of the voting nodes remains without the leader. If the report marks the timers as assumed, set `broker-session-timeout` and `replica-lag-time-max`. Otherwise run with {longer}"
-            )
-        };
         let longest = seconds(self.longest_fault_ms);
         let expected = seconds(goal.detection_ms);
-        Some(NotTested::new(
-            format!(
-                "faults targeted leaders, but no {missing} happened. The longest fault lasted {longest}, and the cluster needs about {expected} to detect one"
-            ),
-            recommendation,
-        ))
+        let reason = if self.longest_fault_ms / 2 < goal.detection_ms {
+            Reason::FaultsTooShort {
+                missing,
+                longest,
+                expected,
+                time_limit_s,
+            }
+        } else {
+            Reason::FaultsWithoutEffect {
+                missing,
+                longest,
+                expected,
+                time_limit_s,
+            }
+        };
+        Some(reason.into())
     }
 }
 

@@ -1,6 +1,8 @@
 //! Rules and measurements that apply to every recorded run, whatever its operations mean.
 
-use crate::coverage::{FaultCoverage, NotTested, faults_incomplete, harness_failure, stopped};
+use crate::coverage::{
+    FaultCoverage, NotTested, Reason, faults_incomplete, harness_failure, stopped,
+};
 use crate::history::events::{Phase, PhaseStart, Settled};
 use crate::history::pipeline::FEEDER;
 use crate::history::{History, Model, Observation, Op, OpType, Operation, Outcome, Process};
@@ -39,7 +41,7 @@ pub fn add_run_coverage(verdict: &mut ModelVerdict, history: &History, timeline:
         ..FaultCoverage::new(faults, leaders)
     };
     let reason = faults_incomplete(history)
-        .or_else(|| stopped(history).map(NotTested::from))
+        .or_else(|| stopped(history).map(|description| Reason::Stopped { description }.into()))
         .or_else(|| unfinished(history).map(NotTested::from))
         .or_else(|| untested(verdict, history).map(NotTested::from))
         .or_else(|| exercised.missed_goal(history.header()));
@@ -66,22 +68,22 @@ fn count_instance_faults(history: &History, faults: &[FaultWindow]) -> u64 {
 }
 
 /// Explains why the history does not cover a complete run, if it does not.
-pub fn unfinished(history: &History) -> Option<&'static str> {
+pub fn unfinished(history: &History) -> Option<Reason> {
     let has_phases = history.ops().iter().any(PhaseStart::is);
     let settled = history.observations::<Settled>().next_back();
     if history.is_partial() {
-        Some("the history is truncated")
+        Some(Reason::TruncatedHistory)
     } else if has_phases && history.phase_start(Phase::Done).is_none() {
-        Some("the run ended before its final reads")
+        Some(Reason::NoFinalReads)
     } else if settled.is_some_and(|(_, last)| !last.settled) {
-        Some("the cluster did not recover after its faults were healed")
+        Some(Reason::NotRecovered)
     } else {
         None
     }
 }
 
 /// Explains why no operation could have revealed a violation, if none could.
-fn untested(verdict: &ModelVerdict, history: &History) -> Option<String> {
+fn untested(verdict: &ModelVerdict, history: &History) -> Option<Reason> {
     let counts_reads = !matches!(
         verdict.model,
         Model::Custom
@@ -108,9 +110,7 @@ fn untested(verdict: &ModelVerdict, history: &History) -> Option<String> {
         .last()
         .map(|error| format!(" (last client error: {error})"))
         .unwrap_or_default();
-    Some(format!(
-        "no {kind} succeeded, so nothing was tested{last_error}"
-    ))
+    Some(Reason::NoSuccess { kind, last_error })
 }
 
 fn is_read(f: &str) -> bool {

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::NotTested;
+use super::{NotTested, Reason};
 use crate::history::events::{
     AfterExit, FaultEvent, FaultPhase, HarnessFailed, MissingFeature, NodeExit, ProducerFailed,
     ScenarioIncomplete, Stopped,
@@ -16,8 +16,11 @@ pub fn failed_restart(op: &Op) -> Option<NodeExit> {
 }
 
 /// Describes a failed restart in a clause that quotes the node's log.
-pub fn describe_failed_restart(NodeExit { node, cause, .. }: &NodeExit) -> String {
-    format!("{node} did not restart after a storage fault: {cause}")
+pub fn describe_failed_restart(exit: &NodeExit) -> Reason {
+    Reason::FailedRestart {
+        node: exit.node.clone(),
+        cause: exit.cause.clone(),
+    }
 }
 
 /// The reason given for not counting a finding after a harness failure.
@@ -34,12 +37,10 @@ pub fn faults_incomplete(history: &History) -> Option<NotTested> {
         return Some(describe_failed_restart(&exit).into());
     }
     if let Some(error) = recorded_reason(history, |event: ProducerFailed| event.error) {
-        return Some(NotTested::from(format!(
-            "the run was cut short, because the producer reported a fatal error and must be replaced: {error}"
-        )));
+        return Some(Reason::ProducerFailed { error }.into());
     }
     match recorded_reason(history, |event: ScenarioIncomplete| event.reason) {
-        Some(reason) => Some(format!("the scenario did not finish: {reason}").into()),
+        Some(reason) => Some(Reason::ScenarioIncomplete { reason }.into()),
         None => failed_fault_kinds(history),
     }
 }
@@ -65,10 +66,7 @@ pub fn failed_fault_kinds(history: &History) -> Option<NotTested> {
     let failed = skipped.iter().map(|(kind, why)| format!("{kind} ({why})"));
     (!skipped.is_empty()).then(|| {
         let failed = Vec::from_iter(failed).join(", ");
-        NotTested::new(
-            format!("these faults could not be injected: {failed}"),
-            "Remove the cause, raise --time-limit, or remove them from --faults",
-        )
+        Reason::FaultsNotInjected { failed }.into()
     })
 }
 

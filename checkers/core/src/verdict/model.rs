@@ -7,6 +7,7 @@ use serde_json::Value as Json;
 
 use super::{Level, Metric, Totals, Unit, Validity, Verdict, measured};
 use crate::cause::{Cause, CauseSummary};
+use crate::coverage::Reason;
 use crate::finding::{Anomaly, Finding, Permitted};
 use crate::history::Model;
 
@@ -162,12 +163,14 @@ impl ModelVerdict {
     }
 
     /// Withdraws the findings of `anomaly`, because operations that the history lacks could refute them.
-    pub fn withdraw(&mut self, anomaly: Anomaly, reason: &str) {
+    pub fn withdraw(&mut self, anomaly: Anomaly, reason: Reason) {
         let withdrawn = self.withdraw_findings(|other| other == anomaly);
         if withdrawn > 0 {
-            self.add_not_tested(format!(
-                "{reason} ({withdrawn} apparent {anomaly} findings)"
-            ));
+            self.add_not_tested(Reason::WithdrawnFindings {
+                reason: Box::new(reason),
+                withdrawn,
+                anomaly,
+            });
         }
     }
 }

@@ -7,7 +7,7 @@ use std::ops::{Deref, DerefMut};
 use serde::{Deserialize, Serialize};
 
 use super::{Counts, Totals, Validity};
-use crate::coverage::{Conclusion, NotTested};
+use crate::coverage::{Conclusion, NotTested, Reason};
 use crate::finding::{
     Anomaly, Family, Finding, LISTED_IN_JSON, Permitted, Property, serialize_first,
 };
@@ -229,16 +229,18 @@ impl<D> Verdict<D> {
             .filter(|other| other.anomaly == first.anomaly)
             .count();
         let reason = first.reason.as_deref().unwrap_or_default();
-        self.add_not_tested(format!(
-            "the observations do not show whether {} ({count}) is permitted. {}",
-            first.anomaly,
-            reason.trim_end_matches('.')
-        ));
+        self.add_not_tested(Reason::UndecidedFindings {
+            anomaly: first.anomaly,
+            count,
+            reason: reason.trim_end_matches('.').to_owned(),
+        });
     }
 
     /// Records that the harness failed. The checker must not report a violation in such a run.
     pub fn add_harness_failure(&mut self, cause: String) {
-        self.add_not_tested(format!("the harness failed: {cause}"));
+        self.add_not_tested(Reason::HarnessFailed {
+            cause: cause.clone(),
+        });
         self.harness_failure = Some(cause);
     }
 
@@ -362,7 +364,7 @@ mod tests {
     #[test]
     fn what_was_not_tested_outlasts_a_violation_that_is_withdrawn() {
         let mut verdict = verdict_with(Permitted::No);
-        verdict.add_not_tested("the set was never read");
+        verdict.add_not_tested(Reason::SetNeverRead);
         assert_eq!(
             (verdict.valid(), verdict.reason()),
             (Validity::Invalid, None)

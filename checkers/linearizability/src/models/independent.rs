@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::history::{History, HistoryError, Model, Op, OpType, Value, key_of};
 use plimsoll_checkers_core::verdict::{Level, ModelVerdict, Validity};
 use serde_json::{Value as Json, json};
@@ -125,8 +126,11 @@ pub(super) fn check_each_key(
     }
     if let Some(first) = unknown.first() {
         let reason = match unknown.len() {
-            1 => first.clone(),
-            count => format!("{count} keys are inconclusive, starting with {first}"),
+            1 => Reason::quoted(first),
+            count => Reason::InconclusiveKeys {
+                count,
+                first: first.clone(),
+            },
         };
         all.add_not_tested(reason);
     }

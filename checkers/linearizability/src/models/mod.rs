@@ -26,6 +26,7 @@ mod unique_ids;
 
 mod versioned_register;
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::Anomaly;
 use serde_json::Value as Json;
 
@@ -122,9 +123,7 @@ pub fn check_model(
     if history.is_partial()
         && let Some(anomaly) = needs_complete_history(model)
     {
-        let reason =
-            "the history is truncated, and later operations could explain what seems wrong";
-        verdict.withdraw(anomaly, reason);
+        verdict.withdraw(anomaly, Reason::RefutableByLaterOperations);
     }
     if let Some(reason) = empty_history_reason(history) {
         verdict.add_not_tested(reason);
@@ -144,13 +143,13 @@ fn needs_complete_history(model: Model) -> Option<Anomaly> {
 }
 
 /// Returns an unknown reason if the history has no completed client op.
-fn empty_history_reason(history: &History) -> Option<&'static str> {
+fn empty_history_reason(history: &History) -> Option<Reason> {
     let mut ops = client_ops::ops(history).peekable();
     if ops.peek().is_none() {
-        return Some("the history contains no client operations");
+        return Some(Reason::NoOperations);
     }
     let acknowledged = ops.any(|(_, op)| op.kind != OpType::Invoke);
-    (!acknowledged).then_some("no operation in the history completed")
+    (!acknowledged).then_some(Reason::NothingCompleted)
 }
 
 fn check_single_object(

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use plimsoll_checkers_core::coverage::unfinished;
+use plimsoll_checkers_core::coverage::{Reason, unfinished};
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::events::PhaseStart;
 use plimsoll_checkers_core::history::{History, Model, Observation, Outcome, key_of};
@@ -13,13 +13,13 @@ use plimsoll_checkers_core::verdict::{Level, ModelVerdict, Validity};
 pub fn require_final_read(verdict: &mut ModelVerdict, history: &History) {
     let is_recorded = history.ops().iter().any(PhaseStart::is);
     let is_undrained = verdict.model == Model::TotalQueue && !was_drained(history);
-    let reason = unfinished(history)
-        .or(is_undrained
-            .then_some("the queue was not drained; pass a `drain` request to `finally`"));
+    let reason = unfinished(history).or(is_undrained.then_some(Reason::QueueNotDrained));
     if is_recorded && let Some(reason) = reason {
         verdict.withdraw(
             Anomaly::LostWrite,
-            &format!("{reason}, so elements that seem lost may still be stored"),
+            Reason::PossiblyStillStored {
+                reason: Box::new(reason),
+            },
         );
         verdict.counts.lost_count = None;
         verdict.details.remove("lost");
@@ -53,10 +53,9 @@ pub fn require_unique_elements(verdict: &mut ModelVerdict, history: &History) {
         let element = (key_of(add.invocation), add.input().to_string());
         if add.outcome() != Outcome::Fail && acked.contains(&element) {
             verdict.level = Level::Unknown;
-            return verdict.add_not_tested(format!(
-                "element {} was added more than once, which would hide its loss; add unique elements, for example from `Generator::unique`",
-                add.input()
-            ));
+            return verdict.add_not_tested(Reason::RepeatedElement {
+                element: add.input().to_string(),
+            });
         }
         if add.is_ok() {
             acked.insert(element);

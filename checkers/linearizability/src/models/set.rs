@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::{History, HistoryError, Model, OpType};
 use plimsoll_checkers_core::verdict::ModelVerdict;
@@ -39,7 +40,7 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
     verdict.counts.attempt_count = Some(size(&attempts));
     verdict.counts.acknowledged_count = Some(size(&added));
     let Some((began, read)) = last_read else {
-        verdict.add_not_tested("the set was never read");
+        verdict.add_not_tested(Reason::SetNeverRead);
         return Ok(verdict);
     };
     let mut contents = Multiset::new();
@@ -53,9 +54,9 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
         .into_iter()
         .partition(|(name, _)| acked_at.get(name).is_some_and(|at| *at <= began));
     if let Some(name) = unread.keys().next() {
-        verdict.add_not_tested(format!(
-            "element {name} was acknowledged after the last read had begun"
-        ));
+        verdict.add_not_tested(Reason::AddAfterLastRead {
+            name: name.to_string(),
+        });
     }
     for name in lost.keys() {
         let at = acked_at.get(name).copied();

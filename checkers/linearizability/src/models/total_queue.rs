@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::{History, HistoryError, Model, OpType};
 use plimsoll_checkers_core::verdict::ModelVerdict;
@@ -55,10 +56,9 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
             verdict.add(lost_element(history, &summary, name));
         }
     } else if !lost.is_empty() {
-        verdict.add_not_tested(format!(
-            "{} elements are missing, but indeterminate dequeues may have removed them",
-            size(&lost)
-        ));
+        verdict.add_not_tested(Reason::PossiblyDequeued {
+            elements: size(&lost),
+        });
     }
     verdict.counts.attempt_count = Some(size(&summary.attempts));
     verdict.counts.acknowledged_count = Some(size(&summary.enqueued));

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Details, Finding};
 use plimsoll_checkers_core::history::{History, HistoryError, Model, OpType};
 use plimsoll_checkers_core::verdict::ModelVerdict;
@@ -40,7 +41,7 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
         .insert("duplicated", Json::Object(duplicated));
     verdict.details.insert("range", range(order));
     if attempted == 0 {
-        verdict.add_not_tested("the history contains no generate operations");
+        verdict.add_not_tested(Reason::NoGenerate);
     }
     Ok(verdict)
 }

@@ -1,5 +1,7 @@
 //! The second opinion that every violation needs before it is reported.
 
+use plimsoll_checkers_core::coverage::Reason;
+
 /// The result of checking a witness again, with code that is separate from the search that found it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verification {
@@ -22,15 +24,11 @@ impl Verification {
     }
 
     /// Returns why the violation cannot be reported, or `None` if it can.
-    pub(crate) fn unknown_reason(self) -> Option<&'static str> {
+    pub(crate) fn unknown_reason(self) -> Option<Reason> {
         match self {
             Self::Confirmed => None,
-            Self::OutOfBudget => Some(
-                "a likely violation involves too many operations to be confirmed; test again with fewer clients or a shorter run",
-            ),
-            Self::Refuted => Some(
-                "a second search refuted a violation; this is a bug in the checker, please report it",
-            ),
+            Self::OutOfBudget => Some(Reason::ViolationTooLarge),
+            Self::Refuted => Some(Reason::ViolationRefuted),
         }
     }
 }

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::guarantees::{Acks, Guarantees, Scope};
 use plimsoll_checkers_core::history::events::{
@@ -22,7 +23,7 @@ const TOLERANCE_MS: u64 = 1000;
 type Writes<'h> = BTreeMap<i64, (&'h Op, TopicWrite)>;
 
 /// Adds the findings to `sink`. Returns why the run cannot pass, or `None` if it had no such topics.
-pub(crate) fn check(history: &History, sink: &mut FindingSink) -> Option<Vec<String>> {
+pub(crate) fn check(history: &History, sink: &mut FindingSink) -> Option<Vec<Reason>> {
     let writes = history.observations::<TopicWrite>();
     let writes = Writes::from_iter(writes.map(|(op, write)| (write.value, (op, write))));
     if writes.is_empty() {
@@ -52,7 +53,7 @@ pub(crate) fn check(history: &History, sink: &mut FindingSink) -> Option<Vec<Str
         }
     }
     if !is_probed {
-        not_tested.push("no changing topic could be read after the faults".to_owned());
+        not_tested.push(Reason::NoChangingTopicRead);
     }
     Some(not_tested)
 }
@@ -201,7 +202,7 @@ impl<'a> ReadCheck<'a> {
     }
 
     /// A later write to another topic shows that the producer and the cluster were working.
-    fn progress(&mut self) -> Option<String> {
+    fn progress(&mut self) -> Option<Reason> {
         if self.sends().any(|send| send.outcome == Outcome::Ok) {
             return None;
         }
@@ -214,9 +215,9 @@ impl<'a> ReadCheck<'a> {
                 && topic_of(&write.key) != topic_of(key)
         });
         let Some((last, control)) = self.sends().last().zip(control) else {
-            return Some(format!(
-                "the producer could not write to {key} after the faults"
-            ));
+            return Some(Reason::UnwritableTopic {
+                key: key.to_owned(),
+            });
         };
         let message = format!(
             "No send to {key} succeeded for {} s after every broker had the new topic, although one to {} then did. The last error was: {}.",

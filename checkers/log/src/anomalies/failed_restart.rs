@@ -21,7 +21,7 @@ fn find(facts: &Facts<'_>, sink: &mut FindingSink) {
         let Some(exit) = failed_restart(op) else {
             continue;
         };
-        let description = describe_failed_restart(&exit);
+        let description = describe_failed_restart(&exit).to_string();
         sink.add(
             true,
             Finding {

@@ -1,5 +1,6 @@
 //! Collects the findings of the checks.
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 
 /// Collects findings. One that fails verification indicates a checker bug and makes the verdict
@@ -21,17 +22,16 @@ impl FindingSink {
     }
 
     /// Says that some findings failed verification, if any did.
-    pub(crate) fn unverified(&self) -> Option<String> {
+    pub(crate) fn unverified(&self) -> Option<Reason> {
         if self.unproved.is_empty() {
             return None;
         }
         let mut names = Vec::from_iter(self.unproved.iter().map(|anomaly| anomaly.name()));
         names.sort_unstable();
         names.dedup();
-        Some(format!(
-            "{} findings ({}) could not be verified against the history; this is a bug in the checker",
-            self.unproved.len(),
-            names.join(", ")
-        ))
+        Some(Reason::UnverifiedLogFindings {
+            findings: self.unproved.len(),
+            anomalies: names.join(", "),
+        })
     }
 }

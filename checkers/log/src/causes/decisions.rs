@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::Cause;
-use plimsoll_checkers_core::coverage::UNRELIABLE_RUN;
+use plimsoll_checkers_core::coverage::{Reason, UNRELIABLE_RUN};
 use plimsoll_checkers_core::finding::{Anomaly, Finding, LISTED_IN_JSON, Permitted};
 use plimsoll_checkers_core::guarantees::{Guarantees, Scope};
 
@@ -68,8 +68,7 @@ impl Decisions {
         for id in ids {
             let Some(checked) = excerpts.check(id, &mut all.loss_evidence) else {
                 all.measures.final_read_incomplete = true;
-                let reason = "missing records could not be verified; this is a bug in the checker";
-                all.not_tested = vec![reason.into()];
+                all.not_tested = vec![Reason::UnverifiedLoss.into()];
                 continue;
             };
             let mut measures = Measures {

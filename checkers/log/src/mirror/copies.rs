@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::FaultEffect;
 use plimsoll_checkers_core::timeline::{FAULT_MARGIN_NS, FaultWindow};
@@ -17,13 +18,11 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut ModelVerdict) {
         .values()
         .all(|record| record.arrival.is_none())
     {
-        verdict.add_not_tested("the mirror copied no record");
+        verdict.add_not_tested(Reason::NothingMirrored);
     }
     let faults = &facts.timeline.faults;
     if faults.iter().any(|fault| is_bypassed(facts, fault)) {
-        verdict.add_not_tested(
-            "records reached the backup while the mirror was cut off from the primary. Look for a second mirror, or for a route through a published port",
-        );
+        verdict.add_not_tested(Reason::MirrorBypassed);
     }
     check_duplicates(facts, verdict);
     verdict.checked(

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding, Recommendation};
 use plimsoll_checkers_core::history::Op;
 use plimsoll_checkers_core::history::mirror::{GroupResumed, Offsets};
@@ -32,21 +33,19 @@ pub(super) fn check_group(facts: &Facts<'_>, verdict: &mut ModelVerdict) -> Opti
     let (op, moved) = facts.moved.as_ref()?;
     let translated = moved.translated();
     if translated.is_empty() {
-        verdict.add_not_tested(
-            "the mirror neither synced the group's offsets nor wrote a checkpoint, so the group does not know where to continue",
-        );
+        verdict.add_not_tested(Reason::NoGroupOffsetsMirrored);
         return None;
     }
     for (key, partition) in &facts.backup {
         if !partition.is_empty() && !translated.contains_key(key) {
-            verdict.add_not_tested(format!("the mirror translated no offset for {key}"));
+            verdict.add_not_tested(Reason::NoTranslatedOffset {
+                key: key.to_string(),
+            });
         }
     }
     let uncopied = processed_but_not_copied(facts).count() as u64;
     if uncopied == 0 && facts.has_slow_link() {
-        verdict.add_not_tested(
-            "the mirror did not fall behind the group, although its link was slowed. Raise --rate",
-        );
+        verdict.add_not_tested(Reason::MirrorKeptUp);
     }
     verdict.checked(
         Anomaly::SkippedRecord,

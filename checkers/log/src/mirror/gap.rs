@@ -1,6 +1,7 @@
 //! Checks that a mirror says so when records vanish from its source before it has copied them.
 
 use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding, Recommendation};
 use plimsoll_checkers_core::history::events::InstanceExit;
 use plimsoll_checkers_core::history::mirror::{MirrorLog, MirrorWarning};
@@ -117,19 +118,13 @@ pub(super) fn check(facts: &Facts<'_>, gap: &GapFigures, verdict: &mut ModelVerd
         "the mirror continued after a gap in its source, without a warning",
     );
     if gap.size() == 0 {
-        verdict.add_not_tested(
-            "the mirror had copied every record that was deleted, so no gap was tested",
-        );
+        verdict.add_not_tested(Reason::NoGap);
         return;
     }
     match gap.alarm {
         Alarm::Exited | Alarm::Logged(_) => {}
-        Alarm::Restarted | Alarm::Unclear(_) => verdict.add_not_tested(
-            "the mirror exited or warned after the gap, but perhaps for another reason. A warning counts if it names the topic and the offset at which the gap starts or ends, and a restart alone does not cause it",
-        ),
-        Alarm::Unknown => verdict.add_not_tested(
-            "the mirror printed no log with levels such as INFO and WARN, so it is unknown whether it reports a gap. Make it write one to its standard output",
-        ),
+        Alarm::Restarted | Alarm::Unclear(_) => verdict.add_not_tested(Reason::UnclearGapWarning),
+        Alarm::Unknown => verdict.add_not_tested(Reason::NoMirrorLog),
         Alarm::Silent => {
             let message = format!(
                 "The mirror missed {}, and continued without a warning.",

@@ -1,6 +1,7 @@
 //! Finds the acknowledged records that are not in the backup, and why each is missing.
 
 use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding, Recommendation};
 use plimsoll_checkers_core::history::Op;
 use plimsoll_checkers_core::verdict::{ModelVerdict, Unit, measured};
@@ -136,16 +137,14 @@ fn find<'h>(facts: &Facts<'h>, verdict: &mut ModelVerdict) -> Vec<Missing<'h>> {
         };
         let key = record.key;
         let Some(position) = record.position() else {
-            verdict.add_not_tested(
-                "a record is not in the backup, and the client reported no offset for it",
-            );
+            verdict.add_not_tested(Reason::MissingCopyWithoutOffset);
             continue;
         };
         let last_copied = facts.copied.get(key).and_then(|offsets| offsets.last());
         let is_tail = last_copied.is_none_or(|end| position > *end);
         let loss = classify(facts, record, position, is_tail, is_destroyed);
         if loss == Loss::Stalled && !(is_overdue && record.is_in_primary) {
-            verdict.add_not_tested("the backup lacks the last records, but the mirror may have been unable to read them");
+            verdict.add_not_tested(Reason::UnreadableTail);
             continue;
         }
         missing.push(Missing {

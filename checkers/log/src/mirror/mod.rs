@@ -17,6 +17,7 @@ mod tests;
 
 pub use figures::{Alarm, FAILOVER_NOTE, GapFigures, GroupFigures, MirrorFigures};
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::history::{History, HistoryError, Model};
 use plimsoll_checkers_core::statistics::with_separators;
 use plimsoll_checkers_core::timeline::Timeline;
@@ -37,7 +38,7 @@ pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, His
     let figures = if facts.read.is_some() {
         check_backup(&facts, &mut verdict)
     } else {
-        verdict.add_not_tested("the backup was not read to its end");
+        verdict.add_not_tested(Reason::BackupNotRead);
         MirrorFigures::default()
     };
     let mut verdict = verdict.finish();

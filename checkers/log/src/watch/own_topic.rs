@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers_core::coverage::NotTested;
+use plimsoll_checkers_core::coverage::{NotTested, Reason};
 use plimsoll_checkers_core::history::History;
 use plimsoll_checkers_core::history::events::{MemberChange, Membership, ReplicaUnread};
 use plimsoll_checkers_core::statistics::and_list;
@@ -18,7 +18,7 @@ pub(crate) fn not_tested(history: &History, measures: &Measures) -> Vec<NotTeste
         return Vec::new();
     }
     let unacknowledged = (measures.acked == 0 && measures.unacknowledged > 0)
-        .then(|| NotTested::without_acknowledgments("Watch with --acks all"));
+        .then(|| Reason::WatchWithoutAcks.into());
     Vec::from_iter(unacknowledged.into_iter().chain(offline_replicas(history)))
 }
 
@@ -38,10 +38,7 @@ fn offline_replicas(history: &History) -> Option<NotTested> {
     let nodes = BTreeSet::from_iter(unread.map(|(_, replica)| replica.node).filter(is_offline));
     (!nodes.is_empty()).then(|| {
         let nodes = and_list(&Vec::from_iter(nodes));
-        NotTested::new(
-            format!("{nodes} stayed offline, so some replicas were not checked"),
-            "Watch until every broker has returned, or its replicas have been reassigned",
-        )
+        Reason::OfflineReplicas { nodes }.into()
     })
 }
 

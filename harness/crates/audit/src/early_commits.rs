@@ -3,6 +3,7 @@
 //! An early commit passes an input whose output has not been acknowledged. Any incident can have some, and
 //! one crash at such a moment shows whether the application recovers from it.
 
+use plimsoll_checkers::Reason;
 use serde::Serialize;
 
 use super::run_key::AuditRecord;
@@ -41,10 +42,8 @@ impl EarlyCommits {
     }
 
     /// Says why `incident` cannot pass, if it had early commits and no crash of the audit hit any.
-    pub(super) fn not_tested(&self, incident: &str) -> Option<&'static str> {
+    pub(super) fn not_tested(&self, incident: &str) -> Option<Reason> {
         let is_affected = self.incidents.iter().any(|name| name == incident);
-        (is_affected && self.crashed_in.is_empty()).then_some(
-            "commits passed inputs whose outputs had not been acknowledged, and no crash hit such a moment; post-commit-crash aims at those that need no other fault",
-        )
+        (is_affected && self.crashed_in.is_empty()).then_some(Reason::EarlyCommitsWithoutCrash)
     }
 }

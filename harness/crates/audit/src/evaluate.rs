@@ -132,7 +132,7 @@ fn withhold_passes(early_commits: &EarlyCommits, incidents: &mut [IncidentResult
             && let Some(reason) = early_commits.not_tested(&incident.name)
         {
             incident.summary.combined.valid = Some(Validity::Unknown);
-            incident.summary.combined.reason = Some(reason.to_owned());
+            incident.summary.combined.reason = Some(reason.to_string());
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use plimsoll_checkers::{Coverage, Validity};
+use plimsoll_checkers::{Coverage, Reason, Validity};
 use plimsoll_clusters::copy::SettingsFile;
 use plimsoll_spec::options::{Key, Overrides, Setting, shell_quote};
 use serde::{Deserialize, Serialize};
@@ -11,7 +11,7 @@ use super::baseline::Baseline;
 use super::catalog;
 use super::defaults::incident_defaults;
 use super::run_key::{AuditRecord, RunKey};
-use super::summary::{IncidentSummary, RUNS_MISSING};
+use super::summary::IncidentSummary;
 use super::thresholds::Thresholds;
 use plimsoll_driver::{CampaignDir, Header, Identity, Manifest};
 
@@ -61,9 +61,9 @@ impl AuditManifest {
     pub(crate) fn coverage(&self, summary: &IncidentSummary) -> Coverage {
         let missing = match summary.valid {
             None if !self.are_required => return Coverage::NotApplicable,
-            None | Some(Validity::Unknown) => summary.reasons(),
+            None | Some(Validity::Unknown) => Reason::quoted(summary.reasons()),
             // A baseline can accept the failure, but not what the other runs would have shown.
-            Some(Validity::Invalid) if summary.runs < self.runs => RUNS_MISSING.to_owned(),
+            Some(Validity::Invalid) if summary.runs < self.runs => Reason::RunsMissing,
             Some(Validity::Valid | Validity::Invalid) => return Coverage::Exercised,
         };
         Coverage::NotTested(missing.into())

@@ -3,7 +3,7 @@
 //! Nothing here changes a verdict. Each reason becomes a [`Coverage`], to which the incident's summary
 //! applies the rule for a pass.
 
-use plimsoll_checkers::Coverage;
+use plimsoll_checkers::{Coverage, Reason};
 use plimsoll_report::figures::DowntimeFigure;
 use plimsoll_run::FinishedRun;
 use plimsoll_spec::options::{Key, Overrides};
@@ -14,9 +14,6 @@ use super::placement::{UntestedSite, spared_sites};
 use super::setup::workload;
 use super::thresholds::Thresholds;
 use plimsoll_driver::record::RunEnd;
-
-const MISSED_RECORDS_AT_RISK: &str = "the followers happened to have every record when the leader \
-    crashed, but writes do not wait for them, so another crash can lose records; set acks=all";
 
 /// Notes in a valid `run` if it could not have shown the loss that its `incident` is about.
 pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut FinishedRun) {
@@ -35,14 +32,11 @@ pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut Fini
         && is_failover
         && run.facts.replication_factor > 1
     {
-        run.not_tested = Some(format!(
-            "the application produces with acks={acks}, so it loses outputs if a leader fails while its followers lag; set acks=all"
-        ).into());
+        run.not_tested = Some(Reason::WeakApplicationAcks { acks }.into());
     } else if has_missed_records_at_risk(run) && holds_replication(incident, &setup.options()) {
-        run.not_tested = Some(MISSED_RECORDS_AT_RISK.into());
+        run.not_tested = Some(Reason::MissedRecordsAtRisk.into());
     } else if hides_lost_writes {
-        run.not_tested =
-            Some("a later write to a register hides a lost one; use --workload set".into());
+        run.not_tested = Some(Reason::RegisterHidesLoss.into());
         if run.totals.lost_acked == Some(0) {
             (run.summary.totals.lost_acked, run.summary.figures.loss) = (None, None);
         }
@@ -50,15 +44,14 @@ pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut Fini
 }
 
 /// A job of a compose project that did not succeed may have left out a topic that is weaker than the tested one.
-fn why_topic_is_unknown(setup: &Overrides, run: &FinishedRun) -> Option<String> {
+fn why_topic_is_unknown(setup: &Overrides, run: &FinishedRun) -> Option<Reason> {
     if setup.contains(Key::LikeTopic) || setup.contains(Key::ReplicationFactor) {
         return None;
     }
     let problem = run.facts.job_problems.first()?;
-    Some(format!(
-        "some of the project's topics may be missing; fix the job, or choose the topic with --like-topic. {}",
-        problem.trim_end_matches('.')
-    ))
+    Some(Reason::UnknownTopics {
+        problem: problem.trim_end_matches('.').to_owned(),
+    })
 }
 
 /// A crash can miss them if the cluster has no network faults to hold back replication, or few writes.
@@ -74,40 +67,39 @@ pub(crate) fn coverage(
 ) -> Coverage {
     let reason = match outcome {
         RunEnd::NotApplicable(_) => return Coverage::NotApplicable,
-        RunEnd::Unsupported(reason) | RunEnd::Error(reason) => Some(reason.as_str()),
+        RunEnd::Unsupported(reason) | RunEnd::Error(reason) => Some(Reason::quoted(reason)),
         // It measures nothing that a limit could apply to.
         RunEnd::Measured(run) if run.pipeline.backlog_count.is_some() => untested_incident(run),
         RunEnd::Measured(run) => untested_incident(run)
             .or_else(|| untested_downtime(run, limits))
             .or_else(|| untested_duplicates(run, limits))
-            .or_else(|| Some(&site?.reason)),
+            .or_else(|| Some(Reason::quoted(&site?.reason))),
     };
     match reason {
-        Some(reason) => Coverage::NotTested(reason.to_owned().into()),
+        Some(reason) => Coverage::NotTested(reason.into()),
         None => Coverage::Exercised,
     }
 }
 
 /// Says why `run` shows nothing about its incident, whatever the thresholds.
-fn untested_incident(run: &FinishedRun) -> Option<&str> {
+fn untested_incident(run: &FinishedRun) -> Option<Reason> {
     if run.is_inconclusive() {
-        return Some(run.reason.as_deref().unwrap_or("the run is inconclusive"));
+        let reason = run.reason.as_deref();
+        return Some(reason.map_or(Reason::InconclusiveRun, Reason::quoted));
     }
     if let Some(untested) = &run.not_tested {
-        return Some(&untested.missing);
+        return Some(Reason::quoted(&untested.missing));
     }
     if run.totals.faults.unwrap_or(0) == 0 && run.pipeline.malformed_count.is_none() {
-        return Some("no fault was injected");
+        return Some(Reason::IncidentWithoutFault);
     }
     if run.pipeline.missed_count.is_some() {
-        return Some(
-            "the application had no unfinished input when the fault hit; raise --rate, or for a filter use an --input-file in which most records have an output",
-        );
+        return Some(Reason::IdleApplication);
     }
     None
 }
 
-fn untested_downtime(run: &FinishedRun, limits: &Thresholds) -> Option<&'static str> {
+fn untested_downtime(run: &FinishedRun, limits: &Thresholds) -> Option<Reason> {
     // A mirror has downtime only in a failover.
     if limits.max_downtime_ms.is_none() || run.mirror.is_some() {
         return None;
@@ -115,22 +107,18 @@ fn untested_downtime(run: &FinishedRun, limits: &Thresholds) -> Option<&'static 
     let is_known =
         |figure: Option<DowntimeFigure>| figure.and_then(DowntimeFigure::own_ms).is_some();
     if !is_known(run.figures.write_downtime) {
-        return Some("--max-downtime is set, but write downtime was not measured");
+        return Some(Reason::WriteDowntimeUnmeasured);
     }
     if !is_known(run.figures.read_downtime) {
-        return Some(
-            "--max-downtime is set, but consumers committed or received records too rarely to measure their downtime",
-        );
+        return Some(Reason::ReadDowntimeUnmeasured);
     }
     if !spared_sites(run.site_map.as_ref()?, &run.sites).is_empty() {
-        return Some(
-            "--max-downtime is set, but a site was not destroyed, because the controller quorum needs it; spread the controllers over three sites",
-        );
+        return Some(Reason::SparedSite);
     }
     None
 }
 
-fn untested_duplicates(run: &FinishedRun, limits: &Thresholds) -> Option<&'static str> {
+fn untested_duplicates(run: &FinishedRun, limits: &Thresholds) -> Option<Reason> {
     let is_untested = limits.max_duplicates.is_some() && run.totals.duplicates.is_none();
-    is_untested.then_some("--max-duplicates is set, but duplicates were not measured")
+    is_untested.then_some(Reason::DuplicatesUnmeasured)
 }

@@ -2,7 +2,7 @@
 
 use std::ops::Deref;
 
-use plimsoll_checkers::{Anomaly, Conclusion, Coverage, Validity};
+use plimsoll_checkers::{Anomaly, Conclusion, Coverage, Reason, Validity};
 use plimsoll_console::numbers::after_ms;
 use plimsoll_console::text::join;
 use plimsoll_report::figures::{Exposure, LossFigure};
@@ -13,9 +13,6 @@ use super::not_tested;
 use super::placement::UntestedSite;
 use super::thresholds::{Failure, FailureKind, Thresholds};
 use plimsoll_driver::record::{RunEnd, RunRecord};
-
-/// Why an incident with fewer runs than planned is not tested.
-pub(crate) const RUNS_MISSING: &str = "not every run has ended";
 
 /// The runs of one incident with one configuration. The fields of `combined` are reachable through `Deref`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -80,7 +77,7 @@ impl<'a, K> CheckedRun<'a, K> {
 fn conclude<K>(runs: &[CheckedRun<'_, K>], planned: usize) -> (Option<Validity>, Option<String>) {
     let mut parts: Vec<Coverage> = runs.iter().map(|run| run.coverage.clone()).collect();
     if runs.len() < planned {
-        parts.push(Coverage::NotTested(RUNS_MISSING.to_owned().into()));
+        parts.push(Coverage::NotTested(Reason::RunsMissing.into()));
     }
     let conclusion = Conclusion::new(runs.iter().any(CheckedRun::has_failed), parts);
     let unexercised = runs.iter().find(|run| !run.is_exercised());

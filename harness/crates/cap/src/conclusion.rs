@@ -1,6 +1,6 @@
 //! Combines the results of a CAP comparison's runs.
 
-use plimsoll_checkers::{Conclusion, Coverage, Validity};
+use plimsoll_checkers::{Conclusion, Coverage, Reason, Validity};
 use plimsoll_console::numbers::counted;
 use plimsoll_console::text::join;
 use plimsoll_engine::exit::Exit;
@@ -32,12 +32,12 @@ pub(crate) struct CapConclusion {
 impl CapConclusion {
     /// Applies the rule for a pass.
     pub(crate) fn new(runs: Vec<NamedRun>, noun: &'static str, is_interrupted: bool) -> Self {
-        let untested = |reason: &str| Coverage::NotTested(reason.to_owned().into());
+        let untested = |reason: Reason| Coverage::NotTested(reason.into());
         let parts = runs.iter().map(|run| match run.summary.valid {
             Some(Validity::Valid | Validity::Invalid) => Coverage::Exercised,
-            Some(Validity::Unknown) | None => untested("a run was not conclusive"),
+            Some(Validity::Unknown) | None => untested(Reason::InconclusiveScheme),
         });
-        let interruption = is_interrupted.then(|| untested("the comparison was interrupted"));
+        let interruption = is_interrupted.then(|| untested(Reason::ComparisonInterrupted));
         let has = |valid: Option<Validity>| runs.iter().any(|run| run.summary.valid == valid);
         let has_violation = has(Some(Validity::Invalid));
         let valid = Conclusion::new(has_violation, parts.chain(interruption)).valid;

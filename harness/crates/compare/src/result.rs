@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use plimsoll_checkers::{Conclusion, Coverage, Validity};
+use plimsoll_checkers::{Conclusion, Coverage, Reason, Validity};
 use plimsoll_console::numbers::{count, counted, sum_measured};
 use plimsoll_console::text::{join, text_if};
 use plimsoll_engine::exit::Exit;
@@ -142,7 +142,7 @@ impl ConfigurationResult {
     fn coverage(&self, is_required: bool) -> Coverage {
         let is_missing = is_required && !self.applies();
         if is_missing || self.is_untested() {
-            Coverage::NotTested(self.summary.reasons().into())
+            Coverage::NotTested(Reason::quoted(self.summary.reasons()).into())
         } else if self.applies() {
             Coverage::Exercised
         } else {
@@ -455,7 +455,12 @@ fn conclude(
     let untested = rows
         .iter()
         .filter_map(|row| conclude_row(row, manifest).reason());
-    Conclusion::of_run(has_violation, untested.chain(incomplete.iter().cloned()))
+    Conclusion::of_run(
+        has_violation,
+        untested
+            .chain(incomplete.iter().cloned())
+            .map(Reason::quoted),
+    )
 }
 
 fn conclude_row(row: &[ConfigurationResult], manifest: &CompareManifest) -> Conclusion {

@@ -5,7 +5,7 @@ use std::io::Write;
 
 use anyhow::Context;
 use plimsoll_checkers::history::History;
-use plimsoll_checkers::{AnyVerdict, Checker, LogVerdict, Validity};
+use plimsoll_checkers::{AnyVerdict, Checker, LogVerdict, Reason, Validity};
 use plimsoll_console::Screen;
 use plimsoll_console::say;
 use plimsoll_console::text::join;
@@ -69,7 +69,9 @@ pub fn conclude(
         && verdict.valid() == Validity::Unknown
         && let Some(error) = most_common_send_error(&history)
     {
-        verdict.add_not_tested(format!("the most common send error was: {error}"));
+        verdict.add_not_tested(Reason::CommonSendError {
+            error: error.to_string(),
+        });
     }
     publish(run, &history, verdict.into(), meta, deliver)
 }

@@ -17,7 +17,7 @@
 //!   run with acknowledgments is enough.
 //! - No run was conclusive.
 
-use plimsoll_checkers::{Conclusion, Coverage, NotTested, Validity};
+use plimsoll_checkers::{Conclusion, Coverage, NotTested, Reason, Validity};
 use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_console::numbers::{count, counted};
 use plimsoll_console::text::{join, text_if};
@@ -96,18 +96,14 @@ pub(crate) fn exit(valid: Validity, outcomes: Outcomes, missed_canary: bool) -> 
 
 fn unfinished(manifest: &SoakManifest, phase: Phase) -> Vec<NotTested> {
     let stopped = match phase {
-        Phase::Running => Some(NotTested::new(
-            "the soak has not finished",
-            "Wait for it, or continue it with --resume if it was killed",
-        )),
-        Phase::Interrupted => Some(NotTested::new(
-            "the soak was interrupted",
-            "Continue it with --resume",
-        )),
+        Phase::Running => Some(Reason::SoakRunning.into()),
+        Phase::Interrupted => Some(Reason::SoakInterrupted.into()),
         Phase::Finished => None,
     };
     let shards = manifest.header.incomplete_shards.iter();
-    let shards = shards.map(|text| NotTested::new(text, "Run or resume them, and merge again"));
+    let shards = shards
+        .cloned()
+        .map(|description| Reason::IncompleteShards { description }.into());
     stopped.into_iter().chain(shards).collect()
 }
 
@@ -115,13 +111,10 @@ fn unfinished(manifest: &SoakManifest, phase: Phase) -> Vec<NotTested> {
 fn undecided_findings(ledger: &Ledger) -> impl Iterator<Item = NotTested> {
     let findings = ledger.findings.with_standing(Standing::Undecided);
     findings.map(|finding| {
-        NotTested::new(
-            format!(
-                "the finding \"{}\" was neither confirmed nor ruled out",
-                finding.title()
-            ),
-            "Read its page and repeat its scenario, or accept it by its name with `plimsoll accept`",
-        )
+        Reason::UndecidedSoakFinding {
+            title: finding.title(),
+        }
+        .into()
     })
 }
 
@@ -135,12 +128,8 @@ fn inconclusive_runs(ledger: &Ledger) -> Vec<NotTested> {
         .chain(mostly_inconclusive(ledger))
         .collect();
     if !reasons.is_empty() && ledger.overloaded_runs > 0 {
-        let overload = format!(
-            "the machine may be too busy: in {}, the cluster lost a leader and stalled although no fault was injected",
-            counted(ledger.overloaded_runs, "run")
-        );
-        let fix = "Lower --jobs, or use a machine with more idle cores";
-        reasons.insert(0, NotTested::new(overload, fix));
+        let runs = counted(ledger.overloaded_runs, "run");
+        reasons.insert(0, Reason::BusyMachine { runs }.into());
     }
     reasons
 }
@@ -180,10 +169,15 @@ fn with_reason_of(run: Option<&Record>, missing: &str) -> NotTested {
     let reason = run.map_or("", Record::main_reason);
     let reason = text_if(!reason.is_empty(), format!(" ({reason})"));
     let recommendation = run.and_then(|run| run.not_tested.as_ref()?.recommendation.as_deref());
-    NotTested::new(
-        format!("{missing}{reason}"),
-        recommendation.unwrap_or("Remove the cause, or resume the soak with more runs"),
-    )
+    let mut not_tested: NotTested = Reason::InconclusiveRuns {
+        missing: missing.to_owned(),
+        reason,
+    }
+    .into();
+    if let Some(recommendation) = recommendation {
+        not_tested.recommendation = Some(recommendation.to_owned());
+    }
+    not_tested
 }
 
 /// Reports the profiles without a run that the system has refused: either their own scenarios,
@@ -198,12 +192,9 @@ fn refused_profiles(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTeste
             reasons.push(reason);
         }
     }
-    let reason = first_line(reasons.first()?);
+    let reason = first_line(reasons.first()?).to_owned();
     let names = join(names, ", ");
-    Some(NotTested::new(
-        format!("these profiles could not run: {names} ({reason})"),
-        "Remove the cause, or narrow the soak with --workload or --faults",
-    ))
+    Some(Reason::RefusedProfiles { names, reason }.into())
 }
 
 /// Reports a basic fault that generated scenarios have to do without.
@@ -216,11 +207,8 @@ fn refused_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTested> 
         let reason = cluster
             .refusal(kind)
             .or(ledger.search_state.refusal(kind.name()))?;
-        let reason = first_line(reason);
-        Some(NotTested::new(
-            format!("no {} fault could be injected ({reason})", kind.name()),
-            "Remove the cause, or choose the faults with --faults",
-        ))
+        let (fault, reason) = (kind.name().to_owned(), first_line(reason).to_owned());
+        Some(Reason::RefusedFault { fault, reason }.into())
     })
 }
 
@@ -239,10 +227,7 @@ fn no_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTested> {
     if total.outcomes.conclusive() == 0 || total.faults != Some(0) || are_baselines() {
         return None;
     }
-    Some(NotTested::new(
-        "no fault was recorded, so fault tolerance was not tested",
-        "Resume the soak with more runs",
-    ))
+    Some(Reason::SoakWithoutFault.into())
 }
 
 /// Reports runs that passed without an acknowledgment. A suite may have such runs beside others.
@@ -254,11 +239,7 @@ fn no_acknowledgment(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTest
         Source::Suite => has_none(&ledger.total),
         Source::Test | Source::Generated => ledger.configurations.iter().any(has_none),
     };
-    is_untested.then(|| {
-        NotTested::without_acknowledgments(
-            "Use --acks 1 or all, or measure acks=0 with `plimsoll compare`",
-        )
-    })
+    is_untested.then(|| Reason::SoakWithoutAcks.into())
 }
 
 #[cfg(test)]

@@ -310,7 +310,7 @@ fn readable_plan<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Pl
 
 #[cfg(test)]
 pub(super) mod tests {
-    use plimsoll_checkers::{Anomaly, Totals, Validity};
+    use plimsoll_checkers::{Anomaly, Reason, Totals, Validity};
     use plimsoll_report::Effect;
 
     use super::*;
@@ -442,7 +442,7 @@ pub(super) mod tests {
     fn the_main_reason_is_the_first_thing_that_was_not_tested() {
         let mut record = passed(0, "a");
         record.summary = Ending::Unknown.because("not settled; no final read");
-        record.summary.not_tested = Some("not settled".into());
+        record.summary.not_tested = Some(Reason::quoted("not settled").into());
         assert_eq!(record.full_reason(), "not settled; no final read");
         assert_eq!(record.main_reason(), "not settled");
     }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::history::pipeline::{ControlRuns, Output};
 
 use super::{Comparison, last_by_key, stable_fields};
@@ -25,10 +26,9 @@ pub(super) fn check(comparison: &Comparison<'_>, verdict: &mut PipelineVerdict) 
     // The keys of the inputs that this run lacks were left out above. But an application can give its outputs
     // other keys, so each such input can still explain one difference.
     if keys == 0 || (1..=changed_inputs.len()).contains(&differences.len()) {
-        verdict.add_not_tested(format!(
-            "{} inputs of the control runs were not stored, so the last outputs cannot be compared",
-            changed_inputs.len()
-        ));
+        verdict.add_not_tested(Reason::LastOutputsIncomparable {
+            inputs: changed_inputs.len(),
+        });
         return;
     }
     verdict.set_summary(format!(

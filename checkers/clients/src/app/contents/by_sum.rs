@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::pipeline::{ControlRuns, Output, Sum};
 use plimsoll_checkers_core::statistics::with_separators;
@@ -117,7 +118,7 @@ pub(super) fn check(comparison: &Comparison<'_>, sums: &[Sum], verdict: &mut Pip
     } = comparison;
     let mut low = deviations(control_runs, sums, outputs, is_low);
     let Some(best) = low.first() else {
-        verdict.add_not_tested("`ignore-fields` lists every field that could be compared");
+        verdict.add_not_tested(Reason::AllFieldsIgnored);
         return;
     };
     let excused = comparison.excused_inputs();
@@ -129,9 +130,7 @@ pub(super) fn check(comparison: &Comparison<'_>, sums: &[Sum], verdict: &mut Pip
     let loss = low.iter().find(|low| low.exceeds(excused));
     let lost = loss.map_or(Some(0), |loss| loss.inputs(excused));
     if lost.is_none() && excused > 0 {
-        verdict.add_not_tested(format!(
-            "{excused} inputs of the control runs were not stored or went to another topic, so the sums cannot be compared"
-        ));
+        verdict.add_not_tested(Reason::SumsIncomparable { excused });
         return;
     }
     if let Some(reason) = facts.expected.unproved_loss(lost.unwrap_or(1)) {

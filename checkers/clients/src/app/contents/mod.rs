@@ -12,6 +12,7 @@ mod by_sum;
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::guarantees::Delivery;
 use plimsoll_checkers_core::history::HistoryError;
@@ -72,7 +73,7 @@ pub(super) fn check_all(
         return Ok(());
     }
     if expectation.ordered {
-        verdict.add_not_tested("--ordered requires an output with an id for each input");
+        verdict.add_not_tested(Reason::OrderWithoutIds);
     }
     let comparison = Comparison::new(facts, control_runs, expectation.delivery)?;
     verdict.metric(

@@ -1,6 +1,6 @@
 //! Reports the early commits of a run, and whether a crash has tested them.
 
-use plimsoll_checkers_core::coverage::NotTested;
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::guarantees::Delivery;
 use plimsoll_checkers_core::history::FaultAction;
 use plimsoll_checkers_core::statistics::with_separators;
@@ -60,7 +60,6 @@ fn report_missed(facts: &Facts<'_>, early: &EarlyCommits, verdict: &mut Pipeline
     } else {
         return;
     };
-    let missing = format!("{seen}, but no crash hit such a moment");
     let is_aimed = |fault: &FaultWindow| fault.description.does(FaultAction::KillAtRequest);
     let is_crash =
         |fault: &FaultWindow| fault.description.stops_node() && facts.hits_instance(fault);
@@ -71,14 +70,8 @@ fn report_missed(facts: &Facts<'_>, early: &EarlyCommits, verdict: &mut Pipeline
         if !was_expected {
             verdict.counts.missed_count = Some(1);
         }
-        verdict.add_not_tested(NotTested::new(
-            missing,
-            "Commit an input only after its outputs are acknowledged. If the application has another way to recover them, repeat the run",
-        ));
+        verdict.add_not_tested(Reason::AimedCrashMissed { seen });
     } else if has_random_faults && facts.faults().any(is_crash) {
-        verdict.add_not_tested(NotTested::new(
-            missing,
-            "Run an audit, whose incident post-commit-crash aims a crash at one",
-        ));
+        verdict.add_not_tested(Reason::RandomCrashesMissed { seen });
     }
 }

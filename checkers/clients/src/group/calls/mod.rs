@@ -15,6 +15,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Family, Finding, Property};
 use plimsoll_checkers_core::history::calls::{
     Ability, CallSettings, ConsumerCall, ProgramsEnded, TopicResize,
@@ -129,7 +130,7 @@ fn report_coverage(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
         count == 0 || name == COMMIT || (name == "subscribe" && count <= connects)
     };
     if counts.iter().all(is_routine) {
-        verdict.add_not_tested("the members only subscribed, polled and committed");
+        verdict.add_not_tested(Reason::OnlyRoutineCalls);
     }
     let lacking = lacking_abilities(facts).join(", ");
     if !lacking.is_empty() {
@@ -143,12 +144,12 @@ fn report_coverage(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
     let polls = polls.filter(|op| facts.is_instance(events::member(op)));
     let records: u64 = polls.map(polled_count).sum();
     if records == 0 {
-        verdict.add_not_tested("no member received a record");
+        verdict.add_not_tested(Reason::NothingReceived);
     }
     let ended = history.observations::<ProgramsEnded>().next();
     if let Some((_, ended)) = ended.filter(|(_, ended)| !ended.pending.is_empty()) {
         let pending = ended.pending.join(", ");
-        verdict.add_not_tested(format!("the run ended without progress from {pending}"));
+        verdict.add_not_tested(Reason::PendingMembers { pending });
     }
     let calls: u64 = counts.iter().map(|(_, count)| count).sum();
     let resizes = history.observations::<TopicResize>().count() as u64;

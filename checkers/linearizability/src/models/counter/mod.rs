@@ -14,6 +14,7 @@ mod subsets;
 mod sums;
 mod window;
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Details, Finding};
 use plimsoll_checkers_core::history::{History, HistoryError, Model};
 use plimsoll_checkers_core::verdict::{Level, ModelVerdict, Validity};
@@ -94,9 +95,7 @@ fn check_order(
                 counter.reads.len()
             ),
         };
-        verdict.add_not_tested(format!(
-            "the search gave up before it found a linearization; {by_sums}, and no two reads contradict each other"
-        ));
+        verdict.add_not_tested(Reason::CounterOutOfBudget { by_sums });
         verdict.counts.unchecked_read_count = Some(sums.unchecked);
     }
 }

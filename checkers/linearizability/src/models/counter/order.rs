@@ -7,6 +7,7 @@
 
 use std::collections::BTreeSet;
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::Anomaly;
 
 use super::CounterViolation;
@@ -58,7 +59,7 @@ pub(super) fn witness(
     end: u32,
     steps: &mut u64,
     bytes: u64,
-) -> Result<CounterViolation, &'static str> {
+) -> Result<CounterViolation, Reason> {
     let reads = counter.reads.iter().filter(|read| read.ret <= end);
     let mut kept = Counter {
         initial: counter.initial,

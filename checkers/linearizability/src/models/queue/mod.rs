@@ -12,6 +12,7 @@ mod order;
 mod parse;
 mod search;
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::{History, HistoryError, Model};
 use plimsoll_checkers_core::verdict::{Level, ModelVerdict, Validity};
@@ -71,7 +72,7 @@ fn check_order(
                 verdict.add(violation.into_finding(history));
             }
             search::SearchOutcome::OutOfBudget { steps } => {
-                verdict.add_not_tested(format!("the search budget ran out after {steps} steps"))
+                verdict.add_not_tested(Reason::OutOfBudget { steps })
             }
         }
         return;

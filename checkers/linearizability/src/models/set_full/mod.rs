@@ -12,6 +12,7 @@ mod element;
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::{History, HistoryError, Model, OpType};
 use plimsoll_checkers_core::verdict::{Level, ModelVerdict};
@@ -113,9 +114,9 @@ impl SetTracker {
             .filter(|(element, _)| element.is_acknowledged())
             .count();
         if unread > 0 {
-            verdict.add_not_tested(format!("{unread} acknowledged elements were never read"));
+            verdict.add_not_tested(Reason::UnreadElements { unread });
         } else if stable.is_empty() {
-            verdict.add_not_tested("no element was observed to be stable");
+            verdict.add_not_tested(Reason::NoStableElement);
         }
         verdict.counts.attempt_count = Some(all.len() as u64);
         verdict.counts.acknowledged_count = Some(acknowledged(&all) as u64);

@@ -8,6 +8,7 @@ mod general_search;
 mod supporting_ops;
 
 use plimsoll_checkers_core::cause::CauseKind;
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::history::{History, Model, Process};
 use plimsoll_checkers_core::verdict::{Counts, Level, ModelVerdict, Validity};
 
@@ -126,15 +127,19 @@ pub fn check_subhistories(
             (None, _) => {
                 verdict.add(explainer.finding(*at, subhistory, refutation));
             }
-            (Some(reason), Some(key)) => verdict.add_not_tested(format!("on key {key}, {reason}")),
+            (Some(reason), Some(key)) => verdict.add_not_tested(Reason::OnKey {
+                key: key.to_string(),
+                reason: Box::new(reason),
+            }),
             (Some(reason), None) => verdict.add_not_tested(reason),
         }
     }
     if undecided > 0 {
-        verdict.add_not_tested(format!(
-            "the search budget ran out after {steps} steps with {undecided} of {} keys unchecked; raise it, or check a shorter history",
-            subhistories.len()
-        ));
+        verdict.add_not_tested(Reason::KeysOutOfBudget {
+            steps,
+            undecided,
+            keys: subhistories.len(),
+        });
     }
     count(&mut verdict, subhistories, outcomes, steps);
     let are_placeholders = found.iter().any(|(at, found)| {

@@ -14,6 +14,7 @@ mod sweep;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::{History, HistoryError, Model};
 use plimsoll_checkers_core::verdict::{Level, ModelVerdict, Validity};
@@ -58,7 +59,7 @@ fn check_key(
         violations.extend(revisions.compare_and_set(subhistory, verdict));
         violations.extend(sweep::violations(subhistory, &revisions));
         if subhistory.unplaced(&revisions) > 0 {
-            verdict.add_not_tested("a write was acknowledged without a revision and never read");
+            verdict.add_not_tested(Reason::WriteWithoutRevision);
         }
     }
     for violation in violations {
@@ -200,9 +201,7 @@ impl Revisions {
         for (&revision, entry) in self.entries.iter() {
             let write = subhistory.writes.get(entry.write as usize);
             if entry.ambiguous {
-                verdict.add_not_tested(
-                    "a read returned a value that several indeterminate ops may have written",
-                );
+                verdict.add_not_tested(Reason::AmbiguousRead);
                 continue;
             }
             let Some(from) = write.and_then(|write| write.from.as_ref()) else {
@@ -216,8 +215,7 @@ impl Revisions {
             }
             let between = |&index: &u32| subhistory.writes[index as usize].value == *from;
             if self.unseen.iter().any(between) {
-                verdict
-                    .add_not_tested("a cas may follow a write whose revision was never observed");
+                verdict.add_not_tested(Reason::CasAfterUnknownRevision);
                 continue;
             }
             violations.push(Counterexample {

@@ -20,7 +20,7 @@ mod truncation;
 use std::cmp::Reverse;
 
 use plimsoll_checkers_core::cause::{Cause, Component};
-use plimsoll_checkers_core::coverage::{FaultCoverage, NotTested};
+use plimsoll_checkers_core::coverage::{FaultCoverage, NotTested, Reason};
 use plimsoll_checkers_core::finding::{
     Anomaly, Decision, Effect, Family, Finding, Permitted, Recommendation,
 };
@@ -46,14 +46,14 @@ pub fn is_watched(anomaly: Anomaly) -> bool {
 
 /// Says what is not known about the first undecided finding, if all of those are of other topics. What
 /// they leave open is what happened, and not whether it is permitted.
-pub(crate) fn open_question(findings: &[Finding]) -> Option<String> {
+pub(crate) fn open_question(findings: &[Finding]) -> Option<Reason> {
     let all = findings.iter();
     let mut undecided = all.filter(|finding| finding.permitted == Permitted::Undecided);
     if !undecided.clone().all(|finding| is_watched(finding.anomaly)) {
         return None;
     }
     let evidence = &undecided.next()?.cause.evidence;
-    Some(evidence.trim_end_matches('.').to_owned())
+    Some(Reason::quoted(evidence.trim_end_matches('.')))
 }
 
 /// Returns the position of `anomaly` among those of watched topics, where 0 is the worst.
@@ -105,50 +105,32 @@ impl OtherTopics {
     fn not_tested(&self) -> Vec<NotTested> {
         let followed = &self.followed;
         if followed.is_initial {
-            return vec![NotTested::new(
-                "the watch ended before its final check of the other topics",
-                "End it with one Ctrl-C, and wait for the report",
-            )];
+            return vec![Reason::WatchEndedEarly.into()];
         }
         let unlisted = match (followed.topics, followed.groups) {
-            (None, _) => Some("no broker listed the other topics in time"),
-            (_, None) => Some("no broker listed its groups in time"),
+            (None, _) => Some(Reason::TopicsNotListed),
+            (_, None) => Some(Reason::GroupsNotListed),
             _ => None,
         };
-        let recommendation = "Watch from a machine that is closer to the cluster";
-        let unlisted = unlisted.map(|missing| NotTested::new(missing, recommendation));
         let unchecked = followed.unchecked.iter();
         let unchecked = unchecked.map(|(why, topics)| untested(*why, topics));
-        unlisted.into_iter().chain(unchecked).collect()
+        unlisted
+            .into_iter()
+            .chain(unchecked)
+            .map(NotTested::from)
+            .collect()
     }
 }
 
-fn untested(reason: UncheckedReason, topics: &NameList) -> NotTested {
-    let (reason, recommendation) = match reason {
-        UncheckedReason::Hidden => (
-            "the Describe permission was withdrawn during the watch",
-            "Check that the new ACLs still admit your own clients, and grant Describe to this one",
-        ),
-        UncheckedReason::NoLeader => (
-            "a partition had no leader at the end",
-            "Watch until every partition has one",
-        ),
-        UncheckedReason::NoOffsets => (
-            "a leader did not report its offsets at the end",
-            "Watch until the brokers have recovered",
-        ),
-        UncheckedReason::NoBaseline => (
-            "a partition was offline at the start",
-            "Start the watch while every partition has a leader",
-        ),
-        UncheckedReason::NoEpochs => (
-            "the brokers report no leader epochs",
-            "Upgrade them to Kafka 2.1 or later",
-        ),
-    };
+fn untested(reason: UncheckedReason, topics: &NameList) -> Reason {
     let topics = first_names(topics);
-    let missing = format!("could not check {topics}, because {reason}");
-    NotTested::new(missing, recommendation)
+    match reason {
+        UncheckedReason::Hidden => Reason::HiddenTopics { topics },
+        UncheckedReason::NoLeader => Reason::TopicsWithoutLeader { topics },
+        UncheckedReason::NoOffsets => Reason::TopicsWithoutOffsets { topics },
+        UncheckedReason::NoBaseline => Reason::TopicsWithoutBaseline { topics },
+        UncheckedReason::NoEpochs => Reason::TopicsWithoutEpochs { topics },
+    }
 }
 
 /// Formats the first names, as in "a, b, c, d, e and 7 more".

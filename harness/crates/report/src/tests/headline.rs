@@ -1,6 +1,6 @@
 //! Tests how a report opens: the result, its cause, its fix and the system.
 
-use plimsoll_checkers::{Anomaly, CauseKind, NotTested};
+use plimsoll_checkers::{Anomaly, CauseKind, NotTested, Reason};
 use serde_json::{Value, json};
 
 use super::script::Script;
@@ -363,8 +363,11 @@ fn an_inconclusive_run_shows_every_reason_whole() {
     let history = without_loss().history();
     let mut verdict = log_verdict(&history);
     let long = "a very long reason ".repeat(40) + "ends here";
-    verdict.add_not_tested(NotTested::new("no fault was injected", "Run for longer"));
-    verdict.add_not_tested(long.as_str());
+    verdict.add_not_tested(NotTested {
+        missing: "no fault was injected".to_owned(),
+        recommendation: Some("Run for longer".to_owned()),
+    });
+    verdict.add_not_tested(Reason::quoted(&long));
     let text = unwrapped(&report(&history, verdict));
     assert_contains(
         &text,

@@ -10,7 +10,7 @@ use plimsoll_checkers::history::events::{Unchecked, topic_of};
 use plimsoll_checkers::history::{Header, History, HistoryError, Observation, Op};
 use plimsoll_checkers::{
     AnyVerdict, Checker, Conclusion, FaultRequests, LogChecker, LogVerdict, LostRecord, NotTested,
-    Permitted, Timeline, Validity,
+    Permitted, Reason, Timeline, Validity,
 };
 use plimsoll_console::Screen;
 use plimsoll_report::{Effect, Outcome, RunMeta, RunReport};
@@ -240,7 +240,7 @@ impl Results {
         let mut lost = Vec::from_iter(earlier.iter().flat_map(|run| run.lost_in(scope)));
         let mut not_tested = unwritten_topics(history, scope, &lost);
         match verdict.reason() {
-            Some(reason) if not_tested.is_empty() => not_tested.push(reason.into()),
+            Some(reason) if not_tested.is_empty() => not_tested.push(Reason::quoted(reason).into()),
             Some(_) => {}
             None => not_tested.extend(FaultRequests::not_tested(&self.faults, &|topic| {
                 scope.has_topic(topic)
@@ -290,11 +290,6 @@ fn unwritten_topics(history: &History, scope: &Scope, lost: &[&LostRecord]) -> V
         .0
         .iter()
         .filter(|topic| !written.contains(topic.as_str()));
-    let not_tested = |name| {
-        NotTested::new(
-            format!("the topic {name} has no record to check"),
-            "Check its name, and flush its producer",
-        )
-    };
+    let not_tested = |name: &String| Reason::UnwrittenTopic { name: name.clone() }.into();
     unwritten.map(not_tested).collect()
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use plimsoll_checkers::guarantees::SaferSetting;
-use plimsoll_checkers::{CauseKind, NotTested};
+use plimsoll_checkers::{CauseKind, Reason};
 use plimsoll_console::Screen;
 use plimsoll_report::{Outcome, RunSummary, render};
 
@@ -234,7 +234,7 @@ fn a_busy_machine_is_the_cause_and_every_other_reason_is_shown_in_full() {
     for (run, configuration) in [(0, "a"), (1, "b")] {
         ledger.add(&Record {
             summary: RunSummary {
-                not_tested: Some(NotTested::from("a step timed out")),
+                not_tested: Some(Reason::quoted("a step timed out").into()),
                 ..Ending::Unknown.because(&long)
             },
             suspects_overload: configuration == "b",
