@@ -50,12 +50,11 @@ pub(crate) fn at(event: impl Into<Moment>) -> String {
 /// Returns the cause of something that happened during or after `call`.
 pub(crate) fn cause_in_call(call: &Op) -> Option<CauseKind> {
     match call.f.as_str() {
-        POLL => Some(CauseKind::InPoll),
-        COMMIT => Some(CauseKind::InCommit),
         CLOSE => Some(CauseKind::InClose),
-        TXN | EMPTY_TXN => Some(CauseKind::InTransaction),
-        f if ConsumerCall::MEMBERSHIP.contains(&f) => Some(CauseKind::InSubscription),
-        f if ConsumerCall::LOCAL.contains(&f) => Some(CauseKind::InPartitionCall),
+        POLL | COMMIT | TXN | EMPTY_TXN => Some(CauseKind::InCall),
+        f if ConsumerCall::MEMBERSHIP.contains(&f) || ConsumerCall::LOCAL.contains(&f) => {
+            Some(CauseKind::InCall)
+        }
         _ => None,
     }
 }

@@ -76,7 +76,7 @@ pub(crate) use observed::Observed;
 pub use probes::Probes;
 pub(crate) use verdict::PipelineVerdict;
 
-use plimsoll_checkers_core::coverage::{missing_features, Reason};
+use plimsoll_checkers_core::coverage::{Reason, missing_features};
 use plimsoll_checkers_core::history::{History, HistoryError};
 use plimsoll_checkers_core::measures::{Outages, PartitionOutages};
 use plimsoll_checkers_core::timeline::Timeline;

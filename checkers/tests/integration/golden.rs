@@ -7,7 +7,9 @@ use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::guarantees::{Guarantees, SaferSetting, SaferSettings};
 use plimsoll_checkers::history::{History, HistoryReader};
-use plimsoll_checkers::{Anomaly, LogVerdict, Recommendation, StoredVerdict, check, evaluate};
+use plimsoll_checkers::{
+    Anomaly, CauseKind, LogVerdict, Recommendation, StoredVerdict, check, evaluate,
+};
 use serde_json::{Value as Json, json};
 
 fn golden_dir() -> PathBuf {
@@ -91,6 +93,26 @@ fn recommendation(verdict: &LogVerdict, anomaly: Anomaly) -> Option<Recommendati
     let mut findings = verdict.findings.iter();
     let first = findings.find(|finding| finding.anomaly == anomaly);
     first.expect("a finding").recommendation
+}
+
+#[test]
+fn the_cause_of_a_divergence_says_whether_one_replica_lacks_the_record() {
+    let path = golden_dir().join("divergent-replicas-invalid.jsonl");
+    let text = std::fs::read_to_string(path).unwrap();
+    // The other replicas have the value 2 at offset 1.
+    let without_record = "[[2,-1]]";
+    for (last_read, expected) in [
+        (without_record, CauseKind::MissingRecord),
+        ("[[1,1],[2,-1]]", CauseKind::DifferentRecords),
+    ] {
+        let mut reader = HistoryReader::new();
+        let edited = text.replace(without_record, last_read);
+        reader.push_bytes(edited.as_bytes()).unwrap();
+        let verdict = verdict_of(&reader.finish().unwrap());
+        let mut findings = verdict.findings.iter();
+        let found = findings.find(|finding| finding.anomaly == Anomaly::DivergentReplicas);
+        assert_eq!(found.unwrap().cause.kind, expected);
+    }
 }
 
 #[test]

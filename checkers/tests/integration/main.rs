@@ -25,3 +25,4 @@ mod sample_size;
 mod search_oracle;
 mod sequential;
 mod stores;
+mod tested_causes;

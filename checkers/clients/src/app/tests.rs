@@ -310,11 +310,14 @@ fn a_repeated_output_must_keep_its_idempotency_key() {
     ] {
         let control_runs = learn(&charges(name, 100), &charges(name, 200));
         let repeated = [&charges(name, 300)[..], &charges(name, nonce)[..2]].concat();
-        assert_verdict(
-            &run("at-least-once", &control_runs, &repeated),
-            valid,
-            violations,
-        );
+        let run = run("at-least-once", &control_runs, &repeated);
+        assert_verdict(&run, valid, violations);
+        if valid == Invalid {
+            assert_eq!(
+                run.check().input_causes[0].kind,
+                CauseKind::NewIdempotencyKey
+            );
+        }
     }
 }
 
@@ -876,6 +879,7 @@ fn a_wrong_output_is_blamed_on_a_takeover_only_if_it_came_after_one() {
     for (between, wrong, expected) in [
         ("kill; start", 7, CauseKind::WrongAfterTakeover),
         ("kill; start", 2, CauseKind::Unknown),
+        ("down", 7, CauseKind::WrongInDependencyFault),
         ("failover; join", 7, CauseKind::WrongAfterTakeover),
         ("failover; join", 2, CauseKind::Unknown),
         ("join; failover", 7, CauseKind::Unknown),
@@ -883,6 +887,7 @@ fn a_wrong_output_is_blamed_on_a_takeover_only_if_it_came_after_one() {
         ("", 7, CauseKind::Unknown),
     ] {
         let mut run = run("at-least-once", &control_runs, &priced(wrong));
+        run.header.app.as_mut().unwrap().dependencies = vec!["db:5432".to_owned()];
         run.play("start; join; fetch 1 5; send 2; commit 5");
         run.play(between).play("fetch 6 10; send 7");
         assert_eq!(run.check().input_causes[0].kind, expected);

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Recommendation};
 use plimsoll_checkers_core::guarantees::{PermittedAnomaly, Scope};
 use plimsoll_checkers_core::history::events::{InstanceStart, ScenarioIncomplete, Settled, Stall};
@@ -307,7 +307,8 @@ fn auto_commit_may_cover_one_poll_whose_response_was_lost() {
 #[test]
 fn redelivery_is_a_violation_only_after_an_acknowledged_commit() {
     let finish = |run: Run| run.hand_over().consume(B, 0..9);
-    finish(start("after").commit(A, 3)).expect(&[Anomaly::Redelivery], &[]);
+    let ignored = finish(start("after").commit(A, 3)).expect(&[Anomaly::Redelivery], &[]);
+    assert_eq!(ignored.findings[0].cause.kind, CauseKind::IgnoredCommit);
     let verdict =
         finish(start("after").commit(A, 3).timed_out()).expect(&[], &[Anomaly::Redelivery]);
     assert_eq!(verdict.totals.duplicates, Some(3));

@@ -1427,3 +1427,62 @@ fn a_member_with_a_program_has_its_calls_listed_without_routine_polls() {
     assert_eq!(Vec::from_iter(rows), expected);
     assert_eq!(cited[1].arguments, json!({"offsets": {KEY: 1}}));
 }
+
+#[test]
+fn a_failure_is_misreported_unless_the_broker_rejected_the_record() {
+    const MESSAGE_TOO_LARGE: i16 = 10;
+    for (code, is_misreported) in [
+        (Some(0), true),
+        (None, true),
+        (Some(MESSAGE_TOO_LARGE), false),
+    ] {
+        let mut run = Run::default();
+        run.report("send", 1, OpType::Invoke, None)
+            .produce(1, 0, code)
+            .report("send", 1, OpType::Fail, None);
+        let (_, kind) = run.cause(Anomaly::G1a, &[1]);
+        assert_eq!(
+            kind == Some(CauseKind::MisreportedFailure),
+            is_misreported,
+            "{code:?}"
+        );
+    }
+}
+
+#[test]
+fn a_stall_after_a_fetch_of_new_records_means_that_they_were_not_delivered() {
+    let mut run = Run::default();
+    run.fetch(0, 3).read(&[]);
+    let (_, kind) = run.cause(Anomaly::StuckPartition, &[]);
+    assert_eq!(kind, Some(CauseKind::FetchedNotDelivered));
+}
+
+#[test]
+fn a_new_producer_id_in_the_middle_of_a_transaction_explains_why_it_is_torn() {
+    let mut run = Run::default();
+    run.report(TXN, 1, OpType::Invoke, None)
+        .produce(1, 0, Some(0));
+    run.request(Api::InitProducerId, Fields::default(), Some(0))
+        .end_txn(true, Some(0))
+        .report(TXN, 1, OpType::Ok, Some(0));
+    let (_, kind) = run.cause(Anomaly::TornTransaction, &[1]);
+    assert_eq!(kind, Some(CauseKind::Reinitialized));
+}
+
+#[test]
+fn the_last_request_of_a_blocked_transaction_shows_how_far_it_got() {
+    for (api, expected) in [
+        (Api::TxnOffsetCommit, CauseKind::BlockedAtOffsets),
+        (Api::EndTxn, CauseKind::BlockedInTransaction),
+    ] {
+        let mut run = Run::default();
+        run.report(TXN, 1, OpType::Invoke, None)
+            .produce(1, 0, Some(0))
+            .request(api, Fields::default(), Some(0));
+        let history = run.history();
+        let timeline = run.timeline();
+        let analysis = Analysis::new(&history, &timeline);
+        let inference = analysis.transactions.blocked(&history.ops()[0]).unwrap();
+        assert_eq!(inference.kind, Some(expected));
+    }
+}

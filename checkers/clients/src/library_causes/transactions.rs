@@ -75,8 +75,7 @@ impl<'a> Transactions<'a> {
         let span = self.span(self.all.iter().position(is_it)?);
         let cause_kind = match span.own.last()?.api {
             Api::AddOffsetsToTxn | Api::TxnOffsetCommit => CauseKind::BlockedAtOffsets,
-            Api::EndTxn | Api::InitProducerId => CauseKind::BlockedAtEnd,
-            _ => CauseKind::BlockedAtRecords,
+            _ => CauseKind::BlockedInTransaction,
         };
         Some(Inference::of(cause_kind).citing(span.own.iter().map(|request| request.position)))
     }

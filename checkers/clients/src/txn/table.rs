@@ -171,14 +171,14 @@ mod tests {
     use plimsoll_checkers_core::history::Outcome::{Fail, Info, Ok};
     use plimsoll_checkers_core::history::pipeline::Observation;
     use plimsoll_checkers_core::timeline::Timeline;
-    use plimsoll_checkers_core::verdict::Validity;
+    use plimsoll_checkers_core::verdict::{ModelVerdict, Validity};
     use serde_json::json;
 
     use super::*;
     use crate::test_run::TestRun;
 
     /// Key 1 gets the value 1, and then a second write. The replicas have these values for it.
-    fn verdict(second: (bool, Outcome), replicas: [TableRead; 2]) -> (Validity, Vec<Anomaly>) {
+    fn check_replicas(second: (bool, Outcome), replicas: [TableRead; 2]) -> ModelVerdict {
         let mut run = TestRun::new("txn", json!({"timeout_ms": 6000}));
         for (id, (is_tombstone, outcome)) in [(1, (false, Ok)), (2, (second.0, Info)), (2, second)]
         {
@@ -200,7 +200,11 @@ mod tests {
         let mut verdict = PipelineVerdict::new("txn");
         let timeline = Timeline::new(&history);
         check(&Facts::new(&history, &timeline).unwrap(), &mut verdict).unwrap();
-        let verdict = verdict.finish();
+        verdict.finish()
+    }
+
+    fn verdict(second: (bool, Outcome), replicas: [TableRead; 2]) -> (Validity, Vec<Anomaly>) {
+        let verdict = check_replicas(second, replicas);
         (verdict.valid(), verdict.violations)
     }
 
@@ -226,6 +230,17 @@ mod tests {
             assert_eq!(found, (Validity::Valid, vec![]), "{anomaly}");
             let found = verdict(second, [right, wrong].map(replica));
             assert_eq!(found, (Validity::Invalid, vec![anomaly]));
+        }
+    }
+
+    #[test]
+    fn the_cause_says_whether_any_replica_has_the_right_value() {
+        for (values, expected) in [
+            ([Some(2), Some(1)], CauseKind::SomeReplicas),
+            ([Some(1), Some(1)], CauseKind::AllReplicas),
+        ] {
+            let verdict = check_replicas((false, Ok), values.map(replica));
+            assert_eq!(verdict.findings[0].cause.kind, expected);
         }
     }
 

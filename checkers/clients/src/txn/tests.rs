@@ -416,3 +416,25 @@ fn a_read_of_an_aborted_record_has_one_cause_whatever_its_producer_learned() {
         );
     }
 }
+
+#[test]
+fn the_log_shows_whether_the_transactions_or_the_broker_added_an_output() {
+    use plimsoll_checkers_core::cause::CauseKind::{CommittedInLog, CommittedTwice, StoredTwice};
+    let both = [FIRST, RETRY].concat();
+    let repeated = [FIRST[0], FIRST[1], (2, FIRST[1].1)];
+    let twice = TxnRun::new()
+        .txn(Ok, &FIRST)
+        .txn(Ok, &RETRY)
+        .finish(&both, &[]);
+    let stored_twice = TxnRun::new().txn(Ok, &FIRST).finish(&repeated, &[]);
+    let not_aborted = TxnRun::new().txn(Fail, &FIRST).finish(&FIRST, &[]);
+    for (verdict, anomaly, expected) in [
+        (twice, Anomaly::DuplicateOutput, CommittedTwice),
+        (stored_twice, Anomaly::DuplicateOutput, StoredTwice),
+        (not_aborted, Anomaly::G1a, CommittedInLog),
+    ] {
+        let mut findings = verdict.findings.iter();
+        let found = findings.find(|finding| finding.anomaly == anomaly);
+        assert_eq!(found.unwrap().cause.kind, expected);
+    }
+}

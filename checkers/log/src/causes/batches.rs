@@ -34,7 +34,7 @@ pub(super) fn duplicate(copies: &[StoredCopy], follows_failure: bool) -> Option<
     } else if rest.iter().all(|copy| copy.batch == first.batch) {
         (
             Client,
-            Some(CauseKind::SameBatch),
+            Some(CauseKind::MisnumberedRecords),
             "The client put the record into one batch twice",
         )
     } else if copies.iter().any(|copy| copy.producer().is_none()) {
@@ -67,7 +67,7 @@ pub(super) fn duplicate(copies: &[StoredCopy], follows_failure: bool) -> Option<
     } else {
         (
             Client,
-            Some(CauseKind::NewSequence),
+            Some(CauseKind::MisnumberedRecords),
             "The client resent the record with a new sequence number, which a broker cannot deduplicate",
         )
     };
@@ -81,7 +81,7 @@ pub(super) fn reordering(earlier: StoredCopy, later: StoredCopy) -> Cause {
     };
     if earlier.batch == later.batch {
         let conclusion = "The client put both records into one batch in the wrong order";
-        return conclude(Client, CauseKind::SameBatch, conclusion);
+        return conclude(Client, CauseKind::MisnumberedRecords, conclusion);
     }
     let (Some((id, epoch)), Some((later_id, later_epoch))) = (earlier.producer(), later.producer())
     else {
@@ -100,7 +100,7 @@ pub(super) fn reordering(earlier: StoredCopy, later: StoredCopy) -> Cause {
     }
     if id == later_id && epoch < later_epoch {
         let conclusion = "The broker accepted an old producer epoch after a newer one";
-        return conclude(Broker, CauseKind::StaleEpoch, conclusion);
+        return conclude(Broker, CauseKind::OutOfSequence, conclusion);
     }
     // A client also starts a new epoch when a broker has wrongly accepted a gap in the sequence.
     let kind = if id == later_id {
@@ -122,4 +122,50 @@ fn citing(component: Component, conclusion: &str, copies: &[StoredCopy]) -> Caus
         .map(ToString::to_string)
         .collect();
     component.because(format!("{conclusion}: {}.", listed.join("; ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_checkers_core::history::StoredBatch;
+
+    use super::*;
+
+    /// Returns a copy at `offset` that is alone in its batch.
+    fn copy(offset: i64, (producer_id, epoch, sequence): (i64, i16, i32)) -> StoredCopy {
+        let batch = StoredBatch::from((offset, offset, producer_id, epoch, sequence));
+        StoredCopy { offset, batch }
+    }
+
+    #[test]
+    fn the_header_of_the_second_copy_shows_why_it_was_not_deduplicated() {
+        for (second, follows_failure, expected) in [
+            ((7, 0, 0), false, (Broker, CauseKind::SameSequence)),
+            ((7, 0, 1), false, (Client, CauseKind::MisnumberedRecords)),
+            ((8, 0, 0), false, (Client, CauseKind::NewProducerId)),
+            ((7, 1, 0), true, (Client, CauseKind::NewEpoch)),
+            (
+                (7, 1, 0),
+                false,
+                (Unknown, CauseKind::NewEpochWithoutFailure),
+            ),
+        ] {
+            let copies = [copy(0, (7, 0, 0)), copy(1, second)];
+            let cause = duplicate(&copies, follows_failure).unwrap();
+            assert_eq!((cause.component, cause.kind), expected, "{second:?}");
+        }
+    }
+
+    #[test]
+    fn the_header_of_the_overtaken_record_shows_who_reordered_it() {
+        for (overtaken, expected) in [
+            ((7, 1, 6), (Client, CauseKind::MisnumberedRecords)),
+            ((7, 1, 4), (Broker, CauseKind::OutOfSequence)),
+            ((7, 0, 4), (Broker, CauseKind::OutOfSequence)),
+            ((7, 2, 0), (Unknown, CauseKind::NewEpoch)),
+            ((8, 0, 0), (Unknown, CauseKind::NewProducerId)),
+        ] {
+            let cause = reordering(copy(1, overtaken), copy(0, (7, 1, 5)));
+            assert_eq!((cause.component, cause.kind), expected, "{overtaken:?}");
+        }
+    }
 }

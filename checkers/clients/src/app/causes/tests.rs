@@ -3,7 +3,7 @@
 use plimsoll_checkers_core::cause::CauseKind::{self, *};
 use plimsoll_checkers_core::cause::Step;
 use plimsoll_checkers_core::history::pipeline::{
-    Consuming, Diverted, Drain, InstanceLog, Malformed, Offsets, Restart, SideRole,
+    Consuming, Diverted, Drain, InstanceLog, Malformed, Offsets, PartitionRead, Restart, SideRole,
 };
 use plimsoll_checkers_core::history::{Observation, SendMop, Value};
 use plimsoll_checkers_core::verdict::Validity;
@@ -306,6 +306,7 @@ fn duplicates_and_reordering_have_their_causes() {
             RetriedWithoutIdempotence,
         ),
         ("send 1 2 3 4; send 4", &[1, 2, 3, 4, 4], Unknown),
+        ("outage; commit 4", &[1, 2, 3, 4, 4], RepeatedCall),
         ("reset 1; send 2 3 4; send 1", &[2, 3, 4, 1], OvertakenRetry),
         (
             "send 1; failover; send 3 4 2",
@@ -590,4 +591,15 @@ fn weak_acks_matter_only_for_outputs_that_must_not_be_lost() {
         let verdict = run(expect, script).finish(&INPUTS, &INPUTS).check();
         assert_eq!(verdict.output_acks, acks);
     }
+}
+
+#[test]
+fn a_plain_commit_outlasts_the_abort_of_its_outputs() {
+    let mut run = run("at-least-once", "fetch 1 2 3; send 1 2 3; commit 3");
+    run.play("fetch 4; send 4; commit 4; abort-txn")
+        .finish(&INPUTS, &[1, 2, 3]);
+    let mut read = PartitionRead::from_op(&run.ops.pop().unwrap()).unwrap();
+    read.aborted = vec![(3, 4)];
+    let verdict = run.push(read.to_op()).check();
+    assert_eq!(verdict.input_causes[0].kind, CommittedOutsideTransaction);
 }

@@ -49,32 +49,10 @@ table! {
             UnjustifiedFatalError;
             /// The client gave up after a request got no response, because its connection was closed.
             AfterDisconnect;
-            /// The client gave up after a retriable error of Produce.
-            AfterProduceError;
+            /// The client gave up after a retriable error.
+            AfterRetriableError;
             /// The broker rejected the next batch of a producer as out of order, after a late copy of an earlier batch had reached it.
             RejectedSequence.specific();
-            /// The client gave up after a retriable error of Metadata.
-            AfterMetadataError;
-            /// The client gave up after a retriable error of FindCoordinator.
-            AfterFindCoordinatorError;
-            /// The client gave up after a retriable error of Fetch, ListOffsets or OffsetForLeaderEpoch.
-            AfterReadError;
-            /// The client gave up after a retriable error of OffsetFetch.
-            AfterOffsetFetchError;
-            /// The client gave up after a retriable error of OffsetCommit.
-            AfterOffsetCommitError;
-            /// The client gave up after a retriable error of JoinGroup, SyncGroup, LeaveGroup or a heartbeat.
-            AfterMembershipError;
-            /// The client gave up after a retriable error of InitProducerId.
-            AfterInitProducerIdError;
-            /// The client gave up after a retriable error of AddPartitionsToTxn.
-            AfterAddPartitionsError;
-            /// The client gave up after a retriable error of AddOffsetsToTxn.
-            AfterAddOffsetsError;
-            /// The client gave up after a retriable error of TxnOffsetCommit.
-            AfterTxnOffsetCommitError;
-            /// The client gave up after a retriable error of EndTxn.
-            AfterEndTxnError;
             /// The client gave up on a send while it was closing, although it had retries left and must flush its records.
             DuringClose.specific();
         }
@@ -119,22 +97,16 @@ table! {
         Batches {
             /// The copies have the same producer id, epoch and sequence number, so the broker had to deduplicate them.
             SameSequence;
-            /// The client built one batch with a repeated record, or with records in the wrong order.
-            SameBatch;
             /// The batches have different producer ids, so a broker can neither deduplicate nor order them.
             NewProducerId;
             /// The batches have different producer epochs (KIP-360), so a broker can neither deduplicate nor order them.
             NewEpoch.specific();
             /// The copies have different producer epochs, although no send had failed.
             NewEpochWithoutFailure.specific();
-            /// The client sent the record again in the same producer epoch, with a new sequence number.
-            NewSequence;
-            /// The client numbered the records in another order than it received them.
+            /// The client gave one record two sequence numbers, or numbered the records in another order than it received them.
             MisnumberedRecords;
-            /// The broker appended batches out of sequence.
+            /// The broker appended batches out of sequence, or accepted an old producer epoch after a newer one.
             OutOfSequence;
-            /// The broker accepted an old producer epoch after a newer one.
-            StaleEpoch;
             /// The client sent a later record before an earlier one, or before its retry.
             SentOutOfOrder;
         }
@@ -234,18 +206,10 @@ table! {
             PatternSubscription;
             /// Only some members of the group subscribed to the topic.
             MixedSubscriptions;
-            /// The member's last call was a poll.
-            InPoll;
-            /// The member's last call was a commit.
-            InCommit;
+            /// The member's last call was a poll, a commit or another call that does not close its client.
+            InCall;
             /// The member's last call closed its client.
             InClose;
-            /// The member's last call changed its subscription or its manual assignment.
-            InSubscription;
-            /// The member's last call paused, resumed or moved partitions, or asked for their offsets.
-            InPartitionCall;
-            /// The member's last call was part of a transaction.
-            InTransaction;
         }
 
         /// Transactions.
@@ -276,12 +240,10 @@ table! {
             StoredTwice;
             /// The members ended transactions, but reported none as committed.
             FailedTransactions;
-            /// The call blocked while the transaction's records were being sent.
-            BlockedAtRecords;
+            /// The call blocked while the transaction's records were being sent, or while it was ending.
+            BlockedInTransaction;
             /// The call blocked while offsets were being added to the transaction.
             BlockedAtOffsets;
-            /// The call blocked while the transaction was ending.
-            BlockedAtEnd;
         }
 
         /// Applications. Each is a rule over the requests that concerned one input.
@@ -516,15 +478,13 @@ table! {
             FutureRead;
             /// A read returned a value that no operation wrote.
             PhantomRead;
-            /// A read returned a string that no sequence of the puts and appends produces.
-            ImpossibleRead;
             /// Two updates replaced the same write.
             LostUpdate;
             /// Updates depend on each other's values in a cycle.
             CircularUpdates;
             /// A compare-and-set failed although the register can only have had the expected value.
             SpuriousFailure;
-            /// The search tried every order of the operations, and none explains their results.
+            /// No order of the operations explains their results.
             NoOrder;
         }
 

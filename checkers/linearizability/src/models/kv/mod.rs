@@ -129,7 +129,7 @@ impl ValueSemantics for Keys<'_, '_> {
         let reason = format!(
             "no order of the puts and appends produces {value} and also explains the other gets"
         );
-        (CauseKind::ImpossibleRead, reason)
+        (CauseKind::NoOrder, reason)
     }
 
     fn describe_op(&self, subhistory: usize, _op: &RegisterOp, position: usize) -> String {
