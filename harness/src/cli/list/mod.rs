@@ -20,7 +20,7 @@ const COLUMNS: usize = 80;
 /// Arguments of `plimsoll list`.
 #[derive(Debug, Args)]
 pub struct ListArgs {
-    /// What to list [default: everything]
+    /// What to list [default: all but the track record]
     #[arg(value_enum)]
     kind: Option<Kind>,
     /// Format of the result on stdout
@@ -30,7 +30,7 @@ pub struct ListArgs {
 
 /// A kind of thing that has a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, ValueEnum)]
-#[serde(rename_all = "lowercase")]
+#[serde(rename_all = "kebab-case")]
 enum Kind {
     /// The things that can be made to go wrong, such as a killed process
     Faults,
@@ -42,6 +42,16 @@ enum Kind {
     Systems,
     /// The bugs that the built-in broker can imitate, each with a command that finds it
     Bugs,
+    /// The bugs in real brokers and client libraries that plimsoll has found or reproduces
+    TrackRecord,
+}
+
+impl Kind {
+    /// Returns the kinds that are listed unless one is named. No command takes a name from the track record.
+    fn defaults() -> Vec<Self> {
+        let all = Self::value_variants().iter().copied();
+        all.filter(|kind| *kind != Self::TrackRecord).collect()
+    }
 }
 
 /// Entries that are used in the same way.
@@ -75,7 +85,7 @@ impl ListArgs {
 }
 
 fn text(only: Option<Kind>) -> anyhow::Result<String> {
-    let kinds = only.map_or_else(|| Kind::value_variants().to_vec(), |kind| vec![kind]);
+    let kinds = only.map_or_else(Kind::defaults, |kind| vec![kind]);
     let mut groups = Vec::new();
     for kind in kinds {
         groups.extend(tables::groups(kind)?);
@@ -92,8 +102,8 @@ fn json(only: Option<Kind>) -> anyhow::Result<Value> {
         return Ok(Value::Array(groups.iter().flat_map(Group::json).collect()));
     }
     let mut all = BTreeMap::new();
-    for kind in Kind::value_variants() {
-        all.insert(*kind, json(Some(*kind))?);
+    for kind in Kind::defaults() {
+        all.insert(kind, json(Some(kind))?);
     }
     Ok(serde_json::to_value(all)?)
 }
@@ -183,6 +193,14 @@ mod tests {
                 assert_ne!(entry["description"], "", "{name}");
             }
         }
+    }
+
+    #[test]
+    fn the_track_record_has_the_command_of_a_bug_and_its_name_in_a_soak() {
+        let listed = entries(Kind::TrackRecord);
+        let bug = listed.iter().find(|bug| bug["name"] == "kip-890").unwrap();
+        assert_eq!(bug["command"], "plimsoll scenario produce-after-abort");
+        assert_eq!(bug["recognized_as"], "KIP-890");
     }
 
     #[test]

@@ -22,6 +22,7 @@ pub(super) fn groups(kind: Kind) -> anyhow::Result<Vec<Group>> {
         Kind::Scenarios => scenarios(),
         Kind::Systems => systems(),
         Kind::Bugs => Ok(bugs()),
+        Kind::TrackRecord => track_record(),
     }
 }
 
@@ -99,7 +100,7 @@ fn titles(table: &[(&str, &str)]) -> anyhow::Result<Vec<Entry>> {
 
 fn scenarios() -> anyhow::Result<Vec<Group>> {
     let mut entries = Vec::new();
-    for (name, file) in BUILT_IN {
+    for (name, file) in BUILT_IN.iter() {
         entries.push(scenario(&Scenario::parse(name, file)?));
     }
     let walkthroughs =
@@ -216,5 +217,29 @@ fn bug(bug: &BugInfo) -> Entry {
         command,
         details: json!(bug),
         ..Entry::new(bug.name, &join(sentences.into_iter().flatten(), " "))
+    }
+}
+
+fn track_record() -> anyhow::Result<Vec<Group>> {
+    let bugs = plimsoll_track_record::bugs()?;
+    Ok(vec![Group {
+        id: "track-record",
+        heading: "Bugs in real brokers and client libraries",
+        usage: "the files in bugs/NAME, in plimsoll's repository",
+        entries: bugs.iter().map(real_bug).collect(),
+    }])
+}
+
+fn real_bug(bug: &plimsoll_track_record::Bug) -> Entry {
+    let description = format!("{} {}: {}", bug.software, bug.versions, bug.summary);
+    Entry {
+        command: bug.command.as_ref().map(|command| command.line()),
+        details: json!({
+            "origin": bug.origin,
+            "reports": bug.reports,
+            "reproducer": bug.reproducer,
+            "recognized_as": bug.is_recognizable().then(|| bug.name()),
+        }),
+        ..Entry::new(bug.id, &description.replace('`', ""))
     }
 }

@@ -1,8 +1,8 @@
 //! Scenarios: TOML files that script faults as steps.
 //!
 //! The `[test]` table sets options, which the user can override. The files in `harness/scenarios`
-//! are compiled into the binary. Those in its directory `audit` are the incidents, and a name selects
-//! them like any other.
+//! and the scenarios in `bugs` are compiled into the binary. Those in `harness/scenarios/audit` are the
+//! incidents, and a name selects them like any other.
 
 mod applicability;
 mod bounds;
@@ -24,6 +24,7 @@ pub use steps::{StepParser, parse_steps};
 pub use write::step_table;
 
 use std::path::Path;
+use std::sync::LazyLock;
 
 use plimsoll_broker::small_file;
 use plimsoll_engine::usage::{UsageError, unreadable};
@@ -43,8 +44,8 @@ macro_rules! bundled {
     };
 }
 
-/// The name and TOML text of each bundled scenario that is not an incident.
-pub const BUILT_IN: &[(&str, &str)] = &[
+/// The bundled scenarios that are not incidents, and belong to no bug of the track record.
+const GENERAL: &[(&str, &str)] = &[
     bundled!("isr-shrink-kill-leader"),
     bundled!("isr-shrink-isolate-leader"),
     bundled!("block-replication-kill-leader"),
@@ -55,33 +56,21 @@ pub const BUILT_IN: &[(&str, &str)] = &[
     bundled!("leader-isolated-beyond-lag"),
     bundled!("truncation-then-leader-lost"),
     bundled!("pause-beyond-session"),
-    bundled!("two-quick-failovers"),
-    bundled!("isr-expand-missing-records"),
     bundled!("isr-expand-stale-watermark"),
     bundled!("wiped-follower-returns"),
-    bundled!("last-isr-loses-power"),
-    bundled!("unsynced-tail"),
-    bundled!("replicated-but-unsynced"),
-    bundled!("minority-corrupted"),
     bundled!("recreate-cluster"),
     bundled!("rack-cut-then-power-loss"),
     bundled!("rolling-upgrade"),
     bundled!("replace-broker"),
     bundled!("replace-disk"),
     bundled!("degraded-leader-network"),
-    bundled!("delayed-end-txn"),
-    bundled!("produce-after-abort"),
-    bundled!("abort-without-seek"),
-    bundled!("send-offsets-after-rebootstrap"),
-    bundled!("away-during-compaction"),
     bundled!("kill-after-commit"),
-    bundled!("canceled-after-timeout"),
-    bundled!("epoch-bump-after-timeout"),
-    bundled!("rejected-while-slow"),
-    bundled!("close-without-coordinator"),
     bundled!("dirty-read-after-restart"),
-    bundled!("new-stream-then-crash"),
 ];
+
+/// The name and TOML text of each bundled scenario that is not an incident.
+pub static BUILT_IN: LazyLock<Vec<(&str, &str)>> =
+    LazyLock::new(|| [GENERAL, plimsoll_track_record::SCENARIOS].concat());
 
 macro_rules! incident {
     ($name:literal) => {
@@ -171,9 +160,9 @@ pub fn bundled_names() -> impl Iterator<Item = &'static str> {
 pub fn find(name: &Path, options: &Options) -> Result<Scenario, UsageError> {
     let shown = name.display().to_string();
     let tables = if options.workload.is_mirror() {
-        [MIRROR_INCIDENTS, INCIDENTS, BUILT_IN]
+        [MIRROR_INCIDENTS, INCIDENTS, &BUILT_IN]
     } else {
-        [INCIDENTS, MIRROR_INCIDENTS, BUILT_IN]
+        [INCIDENTS, MIRROR_INCIDENTS, &BUILT_IN]
     };
     let mut bundled = tables.into_iter().flatten();
     if let Some((_, text)) = bundled.find(|(known, _)| *known == shown) {
@@ -190,7 +179,7 @@ pub fn find(name: &Path, options: &Options) -> Result<Scenario, UsageError> {
 /// Returns the error for a name that is not bundled. It points to the list that has the nearest name.
 fn unknown(name: &str) -> UsageError {
     let list = match nearest_name(name, bundled_names()) {
-        Some(nearest) if !has_name(BUILT_IN, nearest) => "incidents",
+        Some(nearest) if !has_name(&BUILT_IN, nearest) => "incidents",
         _ => "scenarios",
     };
     UsageError(unknown_name("scenario", name, bundled_names(), list))
@@ -210,7 +199,7 @@ mod tests {
 
     #[test]
     fn every_built_in_scenario_parses_and_has_an_expectation() {
-        for (name, _) in BUILT_IN {
+        for (name, _) in BUILT_IN.iter() {
             let scenario = find_with(name, "").expect(name);
             assert!(
                 !scenario.title.is_empty() && !scenario.expect.is_empty(),

@@ -1,4 +1,4 @@
-"""A proxy that injects faults into Produce requests, for the scripts in this directory.
+"""A proxy that injects faults into Produce requests, for the reproducers whose directories link to this file.
 
 It stands in front of a single local broker and serves one request at a time per connection, as Kafka does.
 It understands Produce v9 to v12 with one partition per request, and prints what happens to each batch.

@@ -1,0 +1,1 @@
+../java-expired-batch-duplicate/JavaExpiredBatchDuplicate.java
