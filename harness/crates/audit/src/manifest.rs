@@ -169,8 +169,8 @@ impl Manifest for AuditManifest {
         &mut self.header
     }
 
-    fn run_dir(record: &mut AuditRecord) -> &mut Option<String> {
-        &mut record.run_dir
+    fn run_dir(record: &mut AuditRecord) -> Option<&mut String> {
+        record.run_dir.as_mut()
     }
 
     fn identity(&self) -> Identity {

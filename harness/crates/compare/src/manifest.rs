@@ -83,8 +83,8 @@ impl Manifest for CompareManifest {
         &mut self.header
     }
 
-    fn run_dir(record: &mut CompareRecord) -> &mut Option<String> {
-        &mut record.run_dir
+    fn run_dir(record: &mut CompareRecord) -> Option<&mut String> {
+        record.run_dir.as_mut()
     }
 
     fn identity(&self) -> Identity {

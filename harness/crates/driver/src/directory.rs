@@ -241,8 +241,8 @@ mod tests {
             Vec::new()
         }
 
-        fn run_dir(record: &mut Self::Record) -> &mut Option<String> {
-            record
+        fn run_dir(record: &mut Self::Record) -> Option<&mut String> {
+            record.as_mut()
         }
     }
 

@@ -116,7 +116,7 @@ pub trait Manifest: Clone + Serialize + DeserializeOwned {
     fn identity(&self) -> Identity;
 
     /// Returns the record's run directory, which is relative to the campaign directory.
-    fn run_dir(record: &mut Self::Record) -> &mut Option<String>;
+    fn run_dir(record: &mut Self::Record) -> Option<&mut String>;
 
     /// Returns the location of the manifest.
     fn file(path: &Path) -> PathBuf {

@@ -11,6 +11,7 @@ use plimsoll_spec::options::shell_quote;
 
 use super::findings::{FindingGroup, FindingGroups, read_accepted, write_accepted};
 use super::manifest::SoakManifest;
+use super::record::Record;
 use plimsoll_driver::{Manifest, entries, read_log};
 
 /// Accepts the findings with these `names` of the soak in `path`, or else all new ones that were repeated or
@@ -26,7 +27,11 @@ pub fn accept(path: &Path, names: &[String], accepted: Option<PathBuf>) -> anyho
     }
     let mut findings = FindingGroups::default();
     for record in read_log::<SoakManifest>(path)? {
-        findings.add(&record);
+        match record {
+            Record::Run(run) => findings.add_run(&run),
+            Record::Triage(line) => findings.add_triage(&line),
+            Record::Canary(_) | Record::Batch(_) => {}
+        }
     }
     let dir = accepted.unwrap_or_else(|| manifest.accepted_dir());
     let earlier = read_accepted(&dir)?;

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use plimsoll_report::Outcome;
 
 use super::losses::LossSummary;
-use super::record::Record;
+use super::record::{BatchRecord, Record};
+use super::soak_run::SoakRun;
 
 /// What the runs of one line have in common.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -19,12 +20,12 @@ struct LineKey {
 /// The lines that are not in the log yet.
 #[derive(Default)]
 pub(crate) struct Batches {
-    lines: BTreeMap<LineKey, Record>,
+    lines: BTreeMap<LineKey, BatchRecord>,
 }
 
 impl Batches {
     /// Adds `record` to the line of its configuration and result. Returns `false` if it needs a line of its own.
-    pub(crate) fn add(&mut self, record: &Record) -> bool {
+    pub(crate) fn add(&mut self, record: &SoakRun) -> bool {
         let has_details =
             record.plan.is_some() || record.dir.is_some() || !record.signatures.is_empty();
         let lost = record.totals.lost_acked.or(record.missing_unacknowledged);
@@ -37,36 +38,34 @@ impl Batches {
             lost_acknowledged: record.has_permitted_loss(),
             loss: record.permitted_loss.clone(),
         };
-        let sum = self.lines.remove(&key).unwrap_or_default();
-        let mut batch = sum.batch.unwrap_or_default();
+        let BatchRecord { sum, mut batch } = self.lines.remove(&key).unwrap_or_default();
         batch.runs.push(record.run);
         for situation in &record.situations {
             *batch.situations.entry(*situation).or_default() += 1;
         }
         let mut fault_kinds = sum.fault_kinds;
         record.add_fault_kinds(&mut fault_kinds);
-        let line = Record {
+        let sum = SoakRun {
             fault_kinds,
             summary: record.combine(&[&sum.summary, record]),
             wall_ms: sum.wall_ms + record.wall_ms,
-            batch: Some(batch),
+
             ..record.clone()
         };
-        self.lines.insert(key, line);
+        self.lines.insert(key, BatchRecord { sum, batch });
         true
     }
 
     pub(crate) fn take(&mut self) -> Vec<Record> {
-        std::mem::take(&mut self.lines).into_values().collect()
+        let lines = std::mem::take(&mut self.lines).into_values();
+        lines.map(|line| Record::Batch(Box::new(line))).collect()
     }
 }
 
 /// Returns one record for each run of a line. Together they have the totals and counts of those runs.
-pub(crate) fn unbatch(mut line: Record) -> Vec<Record> {
-    let Some(batch) = line.batch.take() else {
-        return vec![line];
-    };
-    let mut empty = Record {
+pub(crate) fn unbatch(record: &BatchRecord) -> Vec<SoakRun> {
+    let (mut line, batch) = (record.sum.clone(), &record.batch);
+    let mut empty = SoakRun {
         summary: line.combine(&[]),
         wall_ms: 0,
         ..line.clone()

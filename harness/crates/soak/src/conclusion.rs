@@ -29,7 +29,7 @@ use super::findings::Standing;
 use super::generate::profile_refusal;
 use super::ledger::{ConfigurationTally, Ledger, Outcomes};
 use super::manifest::{SoakManifest, Source};
-use super::record::{Record, first_line};
+use super::soak_run::{SoakRun, first_line};
 use super::suite::WeightedConfiguration;
 use plimsoll_driver::exit_code;
 
@@ -165,8 +165,8 @@ fn describe_inconclusive(outcomes: Outcomes, runs: &str) -> Option<String> {
 }
 
 /// Adds the main reason of an inconclusive `run` to what is `missing`, and takes its recommendation.
-fn with_reason_of(run: Option<&Record>, missing: &str) -> NotTested {
-    let reason = run.map_or("", Record::main_reason);
+fn with_reason_of(run: Option<&SoakRun>, missing: &str) -> NotTested {
+    let reason = run.map_or("", SoakRun::main_reason);
     let reason = text_if(!reason.is_empty(), format!(" ({reason})"));
     let recommendation = run.and_then(|run| run.not_tested.as_ref()?.recommendation.as_deref());
     let mut not_tested: NotTested = Reason::InconclusiveRuns {
@@ -245,10 +245,10 @@ fn no_acknowledgment(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTest
 #[cfg(test)]
 mod tests {
     use super::super::manifest::tests::manifest;
-    use super::super::record::tests::Ending::{
+    use super::super::soak_run::tests::Ending::{
         self, HarnessFailure, Invalid, Known, PermittedLoss, Refused, Unknown, Valid,
     };
-    use super::super::record::tests::{ended, passed};
+    use super::super::soak_run::tests::{ended, passed};
     use super::super::suite::Suite;
     use super::*;
     use plimsoll_driver::Shard;
@@ -259,7 +259,7 @@ mod tests {
         let suite = Suite::parse("mine", "[[soak.run]]\nname='a'\n[[soak.run]]\nname='b'\n");
         let mut ledger = Ledger::new(&suite.expect("valid"), Shard::WHOLE);
         for (&ending, run) in endings.iter().zip(0..) {
-            ledger.add(&ended(ending, run, "a"));
+            ledger.add_run(&ended(ending, run, "a"));
         }
         ledger
     }
@@ -322,7 +322,7 @@ mod tests {
         let mut ledger = ledger(&[Known]);
         let mut violation = ended(Invalid, 1, "a");
         violation.summary.result = duplicates;
-        ledger.add(&violation);
+        ledger.add_run(&violation);
         assert_eq!(outcome(&ledger, &manifest(), Phase::Finished), duplicates);
     }
 
@@ -349,8 +349,8 @@ mod tests {
             ),
         ] {
             let mut ledger = ledger(&[Valid]);
-            ledger.add(&run);
-            triage.iter().for_each(|triage| ledger.add(triage));
+            ledger.add_run(&run);
+            triage.iter().for_each(|triage| ledger.add_triage(triage));
             assert_eq!(outcome(&ledger, &manifest(), Phase::Finished), expected);
             let valid = conclude(&ledger, &manifest(), Phase::Finished).valid;
             assert_eq!(exit(valid, ledger.total.outcomes, false), code);
@@ -361,7 +361,7 @@ mod tests {
     fn tiny_runs_do_not_hide_that_most_long_runs_were_inconclusive() {
         let mut ledger = ledger(&[Valid, Unknown, Unknown, Unknown]);
         for run in 4..100 {
-            ledger.add(&Record {
+            ledger.add_run(&SoakRun {
                 is_tiny: true,
                 ..passed(run, "b")
             });
@@ -374,7 +374,7 @@ mod tests {
     #[test]
     fn one_run_on_a_busy_machine_does_not_prevent_a_pass() {
         let mut ledger = ledger(&[Valid]);
-        ledger.add(&Record {
+        ledger.add_run(&SoakRun {
             suspects_overload: true,
             ..ended(Unknown, 1, "a")
         });
@@ -387,13 +387,13 @@ mod tests {
         let mut ledger = ledger(&[Valid]);
         let reason = |ledger: &Ledger| conclude(ledger, &manifest(), Phase::Finished).reason();
         assert_eq!(reason(&ledger), None);
-        ledger.add(&Record {
+        ledger.add_run(&SoakRun {
             summary: HarnessFailure.because("no FUSE"),
             ..passed(1, "b")
         });
         let untested = reason(&ledger).expect("a reason");
         assert!(untested.starts_with("no run of \"b\" was conclusive (no FUSE)"));
-        ledger.add(&passed(2, "b"));
+        ledger.add_run(&passed(2, "b"));
         assert_eq!(reason(&ledger), None);
     }
 
@@ -413,7 +413,7 @@ mod tests {
             ("a", "client=java", "group"),
         ] {
             let mut ledger = ledger(&[Valid]);
-            ledger.add(&Record {
+            ledger.add_run(&SoakRun {
                 summary: Refused.because("why"),
                 needs: vec![need.to_owned()],
                 ..passed(1, configuration)
@@ -435,7 +435,7 @@ mod tests {
         ] {
             let (mut ledger, mut manifest) = (ledger(&[]), manifest());
             (manifest.source, manifest.options) = (Source::Test, options.parse().expect(options));
-            ledger.add(&Record {
+            ledger.add_run(&SoakRun {
                 summary: Ending::Valid.with(|totals| totals.faults = Some(faults)),
                 ..passed(0, "a")
             });
@@ -455,7 +455,7 @@ mod tests {
         manifest.options = "isolation=none".parse().expect("valid");
         let untested = reason(&ledger, &manifest).expect("a reason");
         assert!(untested.starts_with("no partition fault"), "{untested}");
-        ledger.add(&Record {
+        ledger.add_run(&SoakRun {
             summary: Refused.because("tmpfs"),
             needs: vec!["kill".to_owned()],
             ..passed(1, "a")
@@ -475,7 +475,7 @@ mod tests {
             let (mut ledger, mut manifest) = (ledger(&[]), manifest());
             manifest.source = source;
             for (run, configuration, acked) in [(0, "a", acked[0]), (1, "b", acked[1])] {
-                ledger.add(&Record {
+                ledger.add_run(&SoakRun {
                     summary: Ending::Valid.with(|totals| totals.acked = Some(acked)),
                     ..passed(run, configuration)
                 });

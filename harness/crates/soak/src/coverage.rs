@@ -7,7 +7,7 @@ use plimsoll_run::Situation;
 use serde::Serialize;
 
 use super::combination::{ApiFault, ClientPhase, Combination};
-use super::record::Record;
+use super::soak_run::SoakRun;
 
 /// The situations that a soak never reached.
 pub(crate) struct Missing {
@@ -44,7 +44,7 @@ pub(crate) struct Coverage {
 
 impl Coverage {
     /// An inconclusive run does not count: it could have hidden a bug in any of its situations.
-    pub(crate) fn add(&mut self, record: &Record) {
+    pub(crate) fn add(&mut self, record: &SoakRun) {
         if !record.is_conclusive() {
             return;
         }

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::client_log::{ClientLogs, LogLine};
 use super::plan::{read_steps, write_steps};
+use super::signature::Signature;
 
 const SENTENCES_MAX: usize = 8;
 
@@ -32,16 +33,16 @@ pub struct Evidence {
     /// What prevents that loss.
     pub loss_fix: Option<Recommendation>,
     /// By signature.
-    pub examples: BTreeMap<String, ExampleFinding>,
+    pub examples: BTreeMap<Signature, ExampleFinding>,
     /// The definition of each anomaly that was violated.
     pub definitions: BTreeMap<Anomaly, String>,
     pub client: Option<ClientFacts>,
     /// The logs of all clients, for a signature without an example.
     pub client_log: Vec<LogLine>,
     /// By signature, the logs of the clients that its example cites.
-    pub cited_logs: BTreeMap<String, Vec<LogLine>>,
+    pub cited_logs: BTreeMap<Signature, Vec<LogLine>>,
     /// By signature, the end of the output of the process whose exit it is about.
-    pub last_lines: BTreeMap<String, String>,
+    pub last_lines: BTreeMap<Signature, String>,
     /// The targets of a replay that the run itself tested.
     pub tested: Vec<Replay>,
 }
@@ -51,7 +52,7 @@ impl Evidence {
     pub(crate) fn new(
         run: &FinishedRun,
         verdict: &StoredVerdict,
-        positions: &BTreeMap<String, usize>,
+        positions: &BTreeMap<Signature, usize>,
     ) -> Self {
         let dir = run.client.as_ref().map(|client| run.dir.join(&client.logs));
         let logs = ClientLogs::new(dir.as_deref());
@@ -79,14 +80,14 @@ impl Evidence {
         evidence
     }
 
-    fn add_example(&mut self, signature: &str, example: &ExampleFinding, logs: &ClientLogs) {
-        self.examples.insert(signature.to_owned(), example.clone());
+    fn add_example(&mut self, signature: &Signature, example: &ExampleFinding, logs: &ClientLogs) {
+        self.examples.insert(*signature, example.clone());
         self.cited_logs
-            .insert(signature.to_owned(), logs.condensed(&example.requests));
+            .insert(*signature, logs.condensed(&example.requests));
         if let Some(exit) = &example.exit
             && let Some(lines) = logs.last_lines(exit)
         {
-            self.last_lines.insert(signature.to_owned(), lines);
+            self.last_lines.insert(*signature, lines);
         }
     }
 }
@@ -130,7 +131,7 @@ fn definitions(verdict: &StoredVerdict) -> BTreeMap<Anomaly, String> {
 #[serde(deny_unknown_fields)]
 pub struct Identity {
     /// The signatures that it shows as.
-    pub signatures: BTreeSet<String>,
+    pub signatures: BTreeSet<Signature>,
     /// The classes of fault that it needs.
     pub needs: BTreeSet<String>,
 }
@@ -148,10 +149,11 @@ pub enum Known {
 }
 
 /// A run in which a finding recurred.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(Default))]
 pub struct Hit {
     /// The signature that the finding had there.
-    pub signature: String,
+    pub signature: Signature,
     pub faults: InjectedFaults,
 }
 
@@ -163,9 +165,10 @@ pub(crate) struct HitRate {
 }
 
 /// The result of shrinking and repeating a finding.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(Default))]
 pub struct Triage {
-    pub signature: String,
+    pub signature: Signature,
     /// The seed of the run that it started from.
     pub first_seed: u64,
     pub is_tiny: bool,
@@ -195,6 +198,27 @@ pub struct Triage {
 }
 
 impl Triage {
+    /// Returns the state before any run, and without a scenario.
+    pub(crate) fn new(signature: Signature) -> Self {
+        Self {
+            signature,
+            first_seed: 0,
+            is_tiny: false,
+            steps: Vec::new(),
+            settings: Overrides::default(),
+            seed: 0,
+            original_steps: 0,
+            runs: 0,
+            hits: 0,
+            hit: None,
+            selection_runs: 0,
+            replays: Vec::new(),
+            misses_without_faults: 0,
+            awaits_shrinking: false,
+            is_minimal: false,
+        }
+    }
+
     /// Returns the hit rate without the runs that selected the steps, which always have a hit.
     pub(crate) fn hit_rate(&self) -> HitRate {
         let selection_hits = u64::from(self.selection_runs > 0);
@@ -245,7 +269,7 @@ pub enum ReplayResult {
     /// The last run had the finding.
     Hit { runs: u64 },
     /// No run had it. `others` are the signatures that they had instead.
-    Missed { runs: u64, others: Vec<String> },
+    Missed { runs: u64, others: Vec<Signature> },
     /// There was no conclusive run, for this reason.
     NotTried(String),
 }

@@ -9,9 +9,10 @@ use plimsoll_spec::options::{Overrides, Setting};
 
 use super::evidence::Identity;
 use super::plan::Plan;
-use super::record::{CanaryRun, Record};
+use super::record::CanaryRun;
 use super::retention::{RUNNING, SCENARIOS};
 use super::runner::Runner;
+use super::soak_run::SoakRun;
 use super::suite::{Canary, WeightedConfiguration};
 use plimsoll_driver::{millis, progress};
 
@@ -117,7 +118,7 @@ impl<'a> Job<'a> {
     }
 
     /// Runs the job. The strategy fills in the fields that describe the soak as a whole.
-    pub(crate) fn execute(&self, runner: &Runner<'_>) -> Record {
+    pub(crate) fn execute(&self, runner: &Runner<'_>) -> SoakRun {
         let _running = progress::running(&self.name);
         let not_before = Instant::now() + self.delay;
         while Instant::now() < not_before && !runner.interrupted.load(Ordering::Relaxed) {
@@ -126,9 +127,9 @@ impl<'a> Job<'a> {
         let (start, soak_dir) = (Instant::now(), runner.dir.path());
         let result = match self.write_scenario(soak_dir) {
             Ok(()) => self.run(&self.run_overrides(soak_dir), runner),
-            Err(error) => Record {
+            Err(error) => SoakRun {
                 summary: RunSummary::harness_failure(format!("writing the scenario: {error}")),
-                ..Record::default()
+                ..SoakRun::default()
             },
         };
         self.complete(result, soak_dir, start.elapsed())
@@ -151,10 +152,10 @@ impl<'a> Job<'a> {
     }
 
     /// Adds what describes the job to the `result` of its run, which has just ended after `duration`.
-    pub(crate) fn complete(&self, result: Record, soak_dir: &Path, duration: Duration) -> Record {
+    pub(crate) fn complete(&self, result: SoakRun, soak_dir: &Path, duration: Duration) -> SoakRun {
         let started = SystemTime::now() - duration;
         let parts = self.plan.iter().flat_map(|plan| &plan.parts);
-        let mut record = Record {
+        SoakRun {
             run: self.run,
             configuration: self.name.clone(),
             seed: self.seed,
@@ -166,15 +167,13 @@ impl<'a> Job<'a> {
             needs: self.plan.iter().flat_map(Plan::needs).collect(),
             plan: self.plan.clone(),
             ..result
-        };
-        record.canary = self.canary_run(&record);
-        record
+        }
     }
 
     /// A simulation is deterministic, so one that found something new is repeated to write its report.
-    fn run(&self, overrides: &Overrides, runner: &Runner<'_>) -> Record {
+    fn run(&self, overrides: &Overrides, runner: &Runner<'_>) -> SoakRun {
         let needs_no_report =
-            |record: &Record| record.is_conclusive() && record.shows_only(&self.documented);
+            |record: &SoakRun| record.is_conclusive() && record.shows_only(&self.documented);
         let simulated = match runner.simulate(overrides, self.seed) {
             Some(record) if needs_no_report(&record) => return record,
             other => other,
@@ -187,8 +186,8 @@ impl<'a> Job<'a> {
         }
     }
 
-    /// Evaluates a canary run. Only an expected anomaly counts as catching the bug.
-    fn canary_run(&self, record: &Record) -> Option<CanaryRun> {
+    /// Evaluates the run, if this is the job of a canary. Only an expected anomaly counts as catching the bug.
+    pub(crate) fn canary_run(&self, record: &SoakRun) -> Option<CanaryRun> {
         let CanaryAttempt { canary, number } = self.canary?;
         let is_expected = canary
             .expect
@@ -209,7 +208,7 @@ mod tests {
     use plimsoll_checkers::Anomaly;
 
     use super::*;
-    use crate::record::tests::Ending;
+    use crate::soak_run::tests::Ending;
 
     #[test]
     fn only_an_expected_anomaly_catches_a_canary() {
@@ -221,12 +220,12 @@ mod tests {
         };
         let job = Job::for_canary(4, &canary, 2, 99);
         let caught = |ending: Ending, anomaly| {
-            let record = Record {
+            let record = SoakRun {
                 summary: RunSummary {
                     violations: [(anomaly, 1)].into(),
                     ..ending.summary()
                 },
-                ..Record::default()
+                ..SoakRun::default()
             };
             job.canary_run(&record).is_some_and(|run| run.caught)
         };

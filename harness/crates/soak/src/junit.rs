@@ -13,7 +13,7 @@ use plimsoll_report::document::{Headline, Status, TestCase, TestResult, TestSuit
 
 use super::findings::{FindingGroup, Standing};
 use super::ledger::{CanaryTally, ConfigurationTally, Ledger};
-use super::record::Record;
+use super::soak_run::SoakRun;
 
 /// Returns the content of `junit.xml`. A soak that `is_inconclusive` as a whole gets an error.
 pub(crate) fn render(
@@ -113,7 +113,7 @@ fn configuration_suite(configuration: &ConfigurationTally, ledger: &Ledger) -> T
     }
 }
 
-fn run_case(record: &Record, ledger: &Ledger) -> TestCase {
+fn run_case(record: &SoakRun, ledger: &Ledger) -> TestCase {
     let findings = ledger.findings.of(record);
     let is_confirmed = findings.is_empty()
         || findings
@@ -166,11 +166,11 @@ fn canary_case(canary: &CanaryTally) -> Option<TestCase> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::record::CanaryRun;
-    use super::super::record::tests::{ended, passed};
+    use super::super::record::{CanaryRun, Record};
+    use super::super::soak_run::tests::{ended, passed};
     use super::super::suite::Suite;
     use super::*;
-    use crate::record::tests::Ending;
+    use crate::soak_run::tests::Ending;
     use plimsoll_driver::Shard;
 
     #[test]
@@ -185,7 +185,7 @@ mod tests {
             Ending::HarnessFailure,
         ];
         for (ending, run) in endings.into_iter().zip(0..) {
-            ledger.add(&Record {
+            ledger.add_run(&SoakRun {
                 summary: ending.because("x < \"y\" \u{1b}[31m & z"),
                 ..ended(ending, run, "a <1>")
             });
@@ -197,10 +197,7 @@ mod tests {
             runs_max: 1,
             caught: false,
         });
-        ledger.add(&Record {
-            canary,
-            ..passed(0, "canary")
-        });
+        ledger.add(&Record::of_run(passed(0, "canary"), canary));
         let headline = Headline::new(Outcome::CanaryMissed, "A bug was not caught.");
         let xml = render(&ledger, &headline, false).unwrap();
         for part in [

@@ -7,12 +7,14 @@ use plimsoll_console::numbers::sum_measured;
 use plimsoll_report::{ChangedTimers, Outcome};
 use serde::{Deserialize, Serialize};
 
+use super::batch::unbatch;
 use super::coverage::Coverage;
 use super::findings::{FindingGroup, FindingGroups, Standing};
 use super::generate::SearchState;
 use super::losses::LossTally;
-use super::record::{CanaryRun, Record};
+use super::record::{CanaryRun, Record, TriageRecord};
 use super::series::Series;
+use super::soak_run::SoakRun;
 use super::suite::Suite;
 use plimsoll_driver::{RunNumbers, Shard};
 
@@ -34,7 +36,7 @@ pub(crate) struct Outcomes {
 }
 
 impl Outcomes {
-    fn add(&mut self, record: &Record) {
+    fn add(&mut self, record: &SoakRun) {
         self.runs += 1;
         self.permitted_losses += u64::from(record.has_permitted_loss());
         match record.valid {
@@ -97,7 +99,7 @@ impl ConfigurationTally {
         }
     }
 
-    fn add(&mut self, record: &Record) {
+    fn add(&mut self, record: &SoakRun) {
         self.outcomes.add(record);
         *self.results.entry(record.result).or_default() += 1;
         self.attempted = sum_measured([self.attempted, record.totals.attempted]);
@@ -159,7 +161,7 @@ pub(crate) struct Ledger {
     /// Those of its runs that are not tiny.
     pub long_runs: Outcomes,
     pub canaries: Vec<CanaryTally>,
-    pub violations: VecDeque<Record>,
+    pub violations: VecDeque<SoakRun>,
     pub violations_count: u64,
     /// Those of them that would have had no violation without `--strict`.
     pub strict_violations_count: u64,
@@ -168,7 +170,7 @@ pub(crate) struct Ledger {
     /// The most severe result among the runs with a violation that has no signature, and so no finding.
     worst_unnamed_violation: Option<Outcome>,
     /// Recent runs that were inconclusive, or in which the harness failed.
-    pub inconclusive: VecDeque<Record>,
+    pub inconclusive: VecDeque<SoakRun>,
     /// The runs that the machine may have been too busy for.
     pub overloaded_runs: u64,
     /// The names and versions of the systems that the runs tested.
@@ -224,16 +226,36 @@ impl Ledger {
         }
     }
 
-    /// Adds a completed run or canary run.
+    /// Adds a line of the log.
     pub(crate) fn add(&mut self, record: &Record) {
-        self.jobs_ms += record.wall_ms;
-        self.at_ms = self.at_ms.max(record.at_ms);
-        if let Some(triage) = &record.triage {
-            if !triage.is_tiny {
-                self.triage_ms += record.wall_ms;
-            }
-            return self.findings.add(record);
+        match record {
+            Record::Run(run) => self.add_run(run),
+            Record::Canary(line) => self.add_any_run(&line.run, Some(&line.canary)),
+            Record::Batch(line) => unbatch(line).iter().for_each(|run| self.add_run(run)),
+            Record::Triage(line) => self.add_triage(line),
         }
+    }
+
+    /// Adds a run that is not a canary.
+    pub(crate) fn add_run(&mut self, run: &SoakRun) {
+        self.add_any_run(run, None);
+    }
+
+    pub(crate) fn add_triage(&mut self, line: &TriageRecord) {
+        self.add_time(line.wall_ms, line.at_ms);
+        if !line.triage.is_tiny {
+            self.triage_ms += line.wall_ms;
+        }
+        self.findings.add_triage(line);
+    }
+
+    fn add_time(&mut self, wall_ms: u64, at_ms: u64) {
+        self.jobs_ms += wall_ms;
+        self.at_ms = self.at_ms.max(at_ms);
+    }
+
+    fn add_any_run(&mut self, record: &SoakRun, canary: Option<&CanaryRun>) {
+        self.add_time(record.wall_ms, record.at_ms);
         self.numbered += 1;
         self.search_state.learn(record);
         if record.is_refused() {
@@ -245,7 +267,7 @@ impl Ledger {
         }
         if record.is_cut_short() {
             self.cut_short += 1;
-            return match record.canary {
+            return match canary {
                 Some(_) => self.rounds.release(record.run),
                 None => self.runs.release(record.run),
             };
@@ -256,9 +278,9 @@ impl Ledger {
             self.run_rss_kib.add(record.run_rss_kib);
         }
         self.disk_bytes.add(record.disk_bytes);
-        match &record.canary {
+        match canary {
             Some(canary_run) => self.add_canary_run(record, canary_run),
-            None => self.add_run(record),
+            None => self.add_completed_run(record),
         }
     }
 
@@ -284,10 +306,10 @@ impl Ledger {
         })
     }
 
-    fn add_run(&mut self, record: &Record) {
+    fn add_completed_run(&mut self, record: &SoakRun) {
         self.runs.complete(record.run);
         self.coverage.add(record);
-        self.findings.add(record);
+        self.findings.add_run(record);
         if let Some(ms) = record.scenario_ms {
             *self.scenario_ms.get_or_insert(0) += ms;
         }
@@ -308,7 +330,7 @@ impl Ledger {
         }
     }
 
-    fn add_violation(&mut self, record: &Record) {
+    fn add_violation(&mut self, record: &SoakRun) {
         self.violations_count += 1;
         self.strict_violations_count += u64::from(record.fails_only_strict);
         if record.signatures.is_empty() {
@@ -320,7 +342,7 @@ impl Ledger {
         }
     }
 
-    fn add_to_configuration(&mut self, record: &Record) {
+    fn add_to_configuration(&mut self, record: &SoakRun) {
         let is_own = |tally: &ConfigurationTally| tally.name == record.configuration;
         let is_generated = !record.part_labels.is_empty();
         if is_generated && !self.configurations.iter().any(is_own) {
@@ -345,7 +367,7 @@ impl Ledger {
             .filter(|tally| tally.outcomes.runs > 0)
     }
 
-    fn add_canary_run(&mut self, record: &Record, canary_run: &CanaryRun) {
+    fn add_canary_run(&mut self, record: &SoakRun, canary_run: &CanaryRun) {
         // An unfinished round becomes available again for its next run.
         self.rounds.release(canary_run.round);
         let round = self.open.entry(canary_run.round).or_default();
@@ -417,11 +439,11 @@ impl Ledger {
     }
 }
 
-fn push_recent(latest: &mut VecDeque<Record>, record: &Record) {
+fn push_recent(latest: &mut VecDeque<SoakRun>, record: &SoakRun) {
     if latest.len() == RECENT_MAX {
         latest.pop_front();
     }
-    latest.push_back(Record {
+    latest.push_back(SoakRun {
         plan: None,
         evidence: None,
         ..record.clone()
@@ -430,9 +452,9 @@ fn push_recent(latest: &mut VecDeque<Record>, record: &Record) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::record::tests::passed;
+    use super::super::soak_run::tests::passed;
     use super::*;
-    use crate::record::tests::Ending;
+    use crate::soak_run::tests::Ending;
 
     fn suite() -> Suite {
         let text = "[[soak.run]]\nname='a'\n[[soak.canary]]\nbug='ignores-deposition'\nanomalies='two-leaders'\n\
@@ -441,30 +463,31 @@ mod tests {
     }
 
     fn canary_run(round: u64, number: u32, caught: bool, ending: Ending) -> Record {
-        Record {
-            canary: Some(CanaryRun {
-                bug: "ignores-deposition".to_owned(),
-                round,
-                number,
-                runs_max: 2,
-                caught,
-            }),
+        let canary = CanaryRun {
+            bug: "ignores-deposition".to_owned(),
+            round,
+            number,
+            runs_max: 2,
+            caught,
+        };
+        let run = SoakRun {
             summary: ending.summary(),
             ..passed(round, "canary")
-        }
+        };
+        Record::of_run(run, Some(canary))
     }
 
     #[test]
     fn a_resumed_soak_repeats_its_unfinished_runs_first() {
         let mut ledger = Ledger::new(&suite(), Shard::WHOLE);
         for run in [0, 1, 3] {
-            ledger.add(&passed(run, "a"));
+            ledger.add_run(&passed(run, "a"));
         }
         assert_eq!(
             [ledger.take_run(), ledger.take_run(), ledger.take_run()],
             [2, 4, 5]
         );
-        ledger.add(&passed(2, "a"));
+        ledger.add_run(&passed(2, "a"));
         assert_eq!(ledger.take_run(), 6);
         assert_eq!(ledger.total.outcomes.runs, 4);
     }
@@ -474,7 +497,7 @@ mod tests {
         let mut runs = Vec::new();
         for number in 1..=3 {
             let mut ledger = Ledger::new(&suite(), Shard { number, count: 3 });
-            ledger.add(&passed(number - 1, "a"));
+            ledger.add_run(&passed(number - 1, "a"));
             assert_eq!(ledger.next_run(), number + 2);
             runs.extend([number - 1, ledger.take_run(), ledger.take_run()]);
             let rounds = [ledger.take_round(3), ledger.take_round(3)];
@@ -526,7 +549,7 @@ mod tests {
         let mut ledger = Ledger::new(&suite(), Shard::WHOLE);
         for run in 0..1000 {
             let ending = Ending::Invalid;
-            ledger.add(&Record {
+            ledger.add_run(&SoakRun {
                 summary: ending.summary(),
                 ..passed(run, "a")
             });

@@ -1,11 +1,75 @@
-//! Runs generated scenarios, one test or a suite for hours, with a new seed for each run.
+//! `plimsoll soak` searches for bugs for hours, and reports each bug once.
 //!
-//! A passing run leaves only a line in `runs.jsonl`. Other runs keep their directories, within a
-//! disk limit. At intervals the soak runs a *canary*: a broker with a known bug. If the bug is not
+//! One run rarely hits a bug, and ten thousand runs hit the same few bugs hundreds of times. So a soak has two
+//! problems. It must choose runs that are likely to show something new, and it must turn their violations
+//! into a short list that says which bugs are new and how to repeat them.
+//!
+//! # An example
+//!
+//! Suppose that a soak tests the client library Sarama, and that three of its runs lose an acknowledged record.
+//!
+//! 1. Run 17 injected an error into Produce requests and one into Fetch requests. The checkers cannot tell why the
+//!    record was lost, so the violation gets the *signature* `lost-write.log.unclassified.sarama`: the anomaly,
+//!    the workload, the cause, and the library that may be at fault. No earlier run had it, so it starts a
+//!    *finding*.
+//! 2. Run 40 has the same signature, after a Produce error and a lost Metadata connection. Run 52 has it
+//!    after that lost connection alone. For now, both count as the same finding.
+//! 3. The soak then runs a *triage* of the finding. It repeats the scenario of run 17, and removes steps for as long
+//!    as the loss recurs. Only the Produce error remains. The loss has recurred, so the finding is *confirmed*, and
+//!    fails the soak.
+//! 4. The finding now has a sharper *identity*: this signature, in a run with a Produce error. Run 40 fits that.
+//!    Run 52 does not, so it becomes a second finding and gets a triage of its own.
+//!
+//! Had the checkers named a specific cause, such as `reused-sequence`, the faults would not matter: all violations
+//! with that cause in that library are one finding. A finding is *known*, and does not fail the soak, if it matches
+//! a bug of the [track record](plimsoll_track_record) or a file that [`accept()`] wrote after an earlier soak.
+//!
+//! # The types that carry it
+//!
+//! | Type | Meaning | File |
+//! |---|---|---|
+//! | `SoakStrategy` | Chooses the next task, and records each result | `strategy.rs` |
+//! | `Plan` | A generated scenario with its settings | `plan.rs` |
+//! | `SoakRun` | What the soak keeps of one run | `soak_run.rs` |
+//! | `Record` | A line of `runs.jsonl`: a run, a canary, a batch of simulated runs, or a triage | `record.rs` |
+//! | `Ledger` | The totals, the coverage and the findings so far | `ledger.rs` |
+//! | `Signature` | The name of a violation | `signature.rs` |
+//! | `FindingGroup` | The runs that show one bug | `findings/mod.rs` |
+//!
+//! Read `strategy.rs` first. Then read `findings/identity.rs`, which says when two violations are one bug. The
+//! grouping of runs, the comparison with earlier soaks and the accepted findings all use that rule.
+//!
+//! # Choosing the runs
+//!
+//! A soak can repeat one test or the tests of a [`Suite`], with a new seed for each run. By default it generates
+//! its scenarios, which are of two kinds:
+//!
+//! - A *tiny* run tests a client library with a few records and only request faults. Dozens of them share one broker
+//!   that never fails, and one JVM (`shared_servers.rs`). `generate/tiny` first sweeps through the combinations of
+//!   API, error and phase, and then draws them at random.
+//! - A *long* run has a cluster whose nodes fail. Its workload, faults and settings come from a profile in
+//!   `generate/profile.rs`. Kafka starts slowly, so a scenario has several parts, and long runs on Kafka follow each
+//!   other on one cluster (`shared_cluster.rs`).
+//!
+//! `scheduler.rs` has one lane for each kind, and `capacity.rs` adapts their limits to the load of the machine. When a
+//! lane has room, the strategy first asks `findings/queue.rs` whether a triage is due.
+//!
+//! Each tiny run is a process, and so is each client that is not Java. Running many in one process would save little,
+//! because they start in milliseconds. It would also let the crash of one library end runs that had nothing to do with it.
+//!
+//! A suite can also have *canaries*, which are runs of the built-in broker with a deliberate bug. If that bug is not
 //! detected, the soak fails, because its lack of findings cannot be trusted.
 //!
-//! Two files in the results directory outlive a soak: the corpus, from which later soaks generate their
-//! scenarios, and the trend, with which they compare their findings and their coverage.
+//! # What is stored
+//!
+//! The ledger is computed from the records alone. `--resume`, `plimsoll status` and the merging of shards therefore
+//! only replay `runs.jsonl`. A run that passes leaves only its line there. A run with a new violation, or one that was
+//! not conclusive, also keeps its directory, within a disk limit (`retention.rs`).
+//!
+//! Two files in the results directory outlive a soak. The *corpus* has the scenarios that reached new
+//! [situations](plimsoll_run::Situation), and later soaks mutate them (`generate/search_state.rs`). The *trend* has the
+//! findings and the coverage of earlier soaks (`trend.rs`). A summary compares itself with it, and a finding that an
+//! earlier soak has confirmed need not recur.
 
 #[macro_use]
 extern crate plimsoll_console;
@@ -42,6 +106,8 @@ mod search;
 mod series;
 mod shared_cluster;
 mod shared_servers;
+mod signature;
+mod soak_run;
 mod strategy;
 mod suite;
 mod summary;
@@ -75,8 +141,10 @@ use plimsoll_driver::{Campaign, Manifest};
 /// Starts or resumes a soak, and writes its summaries.
 ///
 /// # Errors
-/// If the suite is invalid, or the directory is in use or not writable.
+/// If the suite or the track record is invalid, or the directory is in use or not writable.
 pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
+    // Without the track record, the soak would report every known bug as new.
+    plimsoll_track_record::bugs()?;
     let mut campaign = Campaign::start(open(options)?)?;
     let activity = Activity::start("soak: preparing");
     let dir = &campaign.dir;

@@ -347,8 +347,8 @@ impl Manifest for SoakManifest {
         &mut self.header
     }
 
-    fn run_dir(record: &mut Record) -> &mut Option<String> {
-        &mut record.dir
+    fn run_dir(record: &mut Record) -> Option<&mut String> {
+        record.run_mut()?.dir.as_mut()
     }
 
     fn identity(&self) -> Identity {

@@ -8,6 +8,7 @@ use plimsoll_spec::options::Format;
 use super::conclusion::Phase;
 use super::generate::CORPUS_FILE;
 use super::manifest::{SoakManifest, Source};
+use super::record::Record;
 use super::retention::kept_and_thinned;
 use super::strategy::SoakStrategy;
 use plimsoll_driver::Shards;
@@ -26,11 +27,10 @@ pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Ex
     };
     let dir = manifest.create_dir(out)?;
     let mut records = shards.records(dir.path())?;
-    records.sort_by_key(|record| record.at_ms);
+    records.sort_by_key(Record::at_ms);
     let mut nth = 1;
     for record in &mut records {
-        record.nth = nth;
-        nth += u64::from(record.triage.is_none());
+        nth = record.renumber(nth);
     }
     dir.append(&records)?;
 

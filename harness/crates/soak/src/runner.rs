@@ -1,4 +1,4 @@
-//! Executes one test, in memory or in a child process, and summarizes it as a [`Record`].
+//! Executes one test, in memory or in a child process, and summarizes it as a [`SoakRun`].
 
 use std::path::Path;
 use std::sync::OnceLock;
@@ -22,9 +22,9 @@ use super::evidence::Evidence;
 use super::findings::{SignatureInputs, already_tested};
 use super::losses::LossSummary;
 use super::manifest::{SoakDir, Source};
-use super::record::{Record, ViolationSteps};
 use super::retention::RUNNING;
 use super::shared_servers::SharedServers;
+use super::soak_run::{SoakRun, ViolationSteps};
 use plimsoll_driver::{ChildRun, SimulatedTest};
 
 /// What the jobs of a soak share.
@@ -53,7 +53,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Runs a test in memory if the soak is a simulated search. The record has no files or evidence.
-    pub(crate) fn simulate(&self, overrides: &Overrides, seed: u64) -> Option<Record> {
+    pub(crate) fn simulate(&self, overrides: &Overrides, seed: u64) -> Option<SoakRun> {
         let manifest = &self.dir.manifest;
         // A program's own checkers run only in a child.
         if !manifest.is_simulated_search() || !Invocation::current().is_plimsoll() {
@@ -72,7 +72,7 @@ impl<'a> Runner<'a> {
         let causes = run.causes.clone();
         let violations = run.violations.clone();
         let inputs = SignatureInputs::from_simulation(test.spec.options(), causes, violations);
-        let mut record = Record::from_simulation(run);
+        let mut record = SoakRun::from_simulation(run);
         record.changed_timers.clone_from(&test.changed_timers);
         record.workload = test.spec.options().workload.name().to_owned();
         inputs.apply_to(&mut record);
@@ -80,7 +80,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Runs a test in a child process, with its run directory in `scratch`.
-    pub(crate) fn run(&self, overrides: &Overrides, seed: u64, scratch: &Path) -> Record {
+    pub(crate) fn run(&self, overrides: &Overrides, seed: u64, scratch: &Path) -> SoakRun {
         let limited = self.limited(overrides, seed);
         let deadline = self.budget_end.deadline();
         let child = match child_spec(&limited, scratch) {
@@ -109,15 +109,15 @@ impl<'a> Runner<'a> {
         child: ChildRun,
         overrides: &Overrides,
         deadline: Option<Deadline>,
-    ) -> Record {
+    ) -> SoakRun {
         let was_stopped = match &child.verdict {
             Ok(verdict) => verdict.stopped.is_some(),
             Err(_) => !child.is_refused,
         };
-        let mut record = Record {
+        let mut record = SoakRun {
             run_rss_kib: child.max_rss_kib,
             culprits: child.culprits,
-            ..Record::default()
+            ..SoakRun::default()
         };
         match (child.verdict, child.finished) {
             (Ok(verdict), Some(finished)) => match LogLosses::read(&finished.verdict) {
@@ -144,7 +144,7 @@ impl<'a> Runner<'a> {
 
 /// Fills in `record` from a run that has a verdict, and had these `overrides`.
 fn add_results(
-    record: &mut Record,
+    record: &mut SoakRun,
     run: &FinishedRun,
     verdict: &StoredVerdict,
     losses: Option<LogLosses>,
@@ -189,7 +189,7 @@ fn add_results(
         {
             record
                 .violation_steps
-                .insert(signature.clone(), locate(&example.violation, scenario));
+                .insert(*signature, locate(&example.violation, scenario));
         }
     }
     if !record.signatures.is_empty() {

@@ -23,9 +23,9 @@ use plimsoll_spec::RunSpec;
 use super::generate::SearchState;
 use super::job::Job;
 use super::manifest::SoakDir;
-use super::record::Record;
 use super::retention::{self, RUNNING};
 use super::runner::Runner;
+use super::soak_run::SoakRun;
 use plimsoll_driver::{ChildRun, entries, progress};
 
 /// The most runs on one cluster. Its start is then a negligible cost, and a cluster with other settings
@@ -33,7 +33,7 @@ use plimsoll_driver::{ChildRun, entries, progress};
 const RUNS_MAX: u64 = 4;
 
 /// Receives a job that has ended, and its line for the run log.
-type Report<'r, 'a> = &'r mut dyn FnMut(Job<'a>, Record);
+type Report<'r, 'a> = &'r mut dyn FnMut(Job<'a>, SoakRun);
 
 /// A cluster for which runs are being chosen.
 pub(crate) struct SharedCluster<'a> {

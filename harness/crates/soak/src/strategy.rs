@@ -9,7 +9,7 @@ use plimsoll_console::progress::Activity;
 use plimsoll_report::document::Status;
 use plimsoll_report::render::paint;
 
-use super::batch::{Batches, unbatch};
+use super::batch::Batches;
 use super::budget::BudgetEnd;
 use super::capacity::Lane;
 use super::conclusion::Phase;
@@ -18,10 +18,11 @@ use super::install::Installer;
 use super::job::Job;
 use super::ledger::{Ledger, Outcomes};
 use super::manifest::{SoakDir, Source};
-use super::record::Record;
+use super::record::{CanaryRun, Record, TriageRecord};
 use super::run_order::RunOrder;
 use super::runner::Runner;
 use super::search::{Search, corpus_file};
+use super::soak_run::SoakRun;
 use super::suite::Suite;
 use super::summary::{self, Summary};
 use super::trend::{self, Night};
@@ -47,24 +48,22 @@ pub(crate) enum Task<'a> {
     Triage(Box<TriageJob<'a>>),
 }
 
-/// A job that has ended, and its line for the run log.
-pub(crate) struct FinishedTask<'a> {
-    task: Task<'a>,
-    record: Record,
+/// A job that has ended, and its result.
+pub(crate) enum FinishedTask<'a> {
+    Run(Box<Job<'a>>, Box<SoakRun>),
+    Triage(Box<TriageJob<'a>>, Box<TriageRecord>),
 }
 
 impl<'a> Task<'a> {
     /// Calls `report` as each run or triage of the task ends.
     pub(crate) fn execute(self, runner: &Runner<'_>, report: &mut dyn FnMut(FinishedTask<'a>)) {
         match self {
-            Task::Run(job) => shared_cluster::execute(job, runner, &mut |job, record| {
-                let task = Task::Run(job);
-                report(FinishedTask { task, record });
+            Task::Run(job) => shared_cluster::execute(job, runner, &mut |job, run| {
+                report(FinishedTask::Run(Box::new(job), Box::new(run)));
             }),
             Task::Triage(job) => {
-                let record = job.execute(runner);
-                let task = Task::Triage(job);
-                report(FinishedTask { task, record });
+                let line = job.execute(runner);
+                report(FinishedTask::Triage(job, Box::new(line)));
             }
         }
     }
@@ -107,9 +106,14 @@ impl<'a> SoakStrategy<'a> {
                 .search_state
                 .load(&corpus_file(dir), &dir.manifest.subject())?;
         }
-        for record in dir.records()?.into_iter().flat_map(unbatch) {
-            let tried = record.part_labels.iter().chain(&record.needs).cloned();
-            ledger.search_state.count_run(&record.configuration, tried);
+        for record in dir.records()? {
+            match &record {
+                Record::Run(run) => count_as_tried(&mut ledger, run, 1),
+                Record::Batch(line) => {
+                    count_as_tried(&mut ledger, &line.sum, line.batch.runs.len())
+                }
+                Record::Canary(_) | Record::Triage(_) => {}
+            }
             ledger.add(&record);
         }
         Ok(Self {
@@ -263,11 +267,9 @@ impl<'a> SoakStrategy<'a> {
     }
 
     /// Sets aside the known bugs, and drops what the log does not need again.
-    fn classify(&self, record: &mut Record) {
+    fn classify(&self, record: &mut SoakRun) {
         let (manifest, findings) = (&self.dir.manifest, &self.ledger.findings);
-        if record.canary.is_some() {
-            record.signatures.clear();
-        }
+
         if record.signatures.is_empty() {
             record.injected.classes.clear();
         } else {
@@ -285,10 +287,15 @@ impl<'a> SoakStrategy<'a> {
     }
 
     /// Keeps or removes the run's files, and enforces the disk limit.
-    fn store(&mut self, job: &Job<'_>, record: &mut Record) -> anyhow::Result<()> {
+    fn store(
+        &mut self,
+        job: &Job<'_>,
+        record: &mut SoakRun,
+        canary: Option<&CanaryRun>,
+    ) -> anyhow::Result<()> {
         let path = self.dir.path();
         let scratch = job.scratch_dir(path);
-        if should_keep(record) && !is_surplus(record, self.ledger.total.outcomes) {
+        if should_keep(record, canary) && !is_surplus(record, self.ledger.total.outcomes) {
             record.dir = retention::keep(path, &scratch, &job.label(record.nth))
                 .context("moving a run directory")?;
         } else if let Some(file) = job.scenario_file(path) {
@@ -308,39 +315,59 @@ impl<'a> SoakStrategy<'a> {
         Ok(())
     }
 
-    /// Adds a result to the log and the totals, and reports it.
-    fn log(&mut self, mut record: Record) -> anyhow::Result<()> {
-        record.at_ms = self.elapsed_ms();
-        let is_batched = self.dir.manifest.is_simulated_search() && self.batches.add(&record);
+    /// Adds a run to the log and the totals, and reports it if that is due.
+    fn log_run(&mut self, mut run: SoakRun, canary: Option<CanaryRun>) -> anyhow::Result<()> {
+        run.at_ms = self.elapsed_ms();
+        let may_batch = self.dir.manifest.is_simulated_search() && canary.is_none();
+        let is_batched = may_batch && self.batches.add(&run);
+        let record = Record::of_run(run.clone(), canary);
         if !is_batched {
             self.dir.append(std::slice::from_ref(&record))?;
         }
-        let had_failed = self.ledger.has_failed();
         self.ledger.add(&record);
-        if self.is_report_due(&record) {
-            self.print_progress(&record);
-            self.save(Phase::Running)?;
-            memory::release_unused();
+        if self.is_report_due(&run) {
+            self.report(&record)?;
         }
-        if record.triage.is_none() {
-            self.check_health(&record);
-        }
-        // A soak that is resumed after it has failed first completes the triage of its findings.
-        let may_stop = record.triage.is_none() || !had_failed;
-        self.is_stopping |=
-            may_stop && self.dir.manifest.stop_on_violation && self.ledger.has_failed();
+        self.check_health(&run);
+        self.stop_if_failed();
         Ok(())
     }
 
-    fn is_report_due(&self, record: &Record) -> bool {
-        let is_news = record.evidence.is_some() || record.triage.is_some();
+    fn log_triage(&mut self, mut line: TriageRecord) -> anyhow::Result<()> {
+        line.nth = self.ledger.numbered + 1;
+        line.at_ms = self.elapsed_ms();
+        let record = Record::from(line);
+        self.dir.append(std::slice::from_ref(&record))?;
+        let had_failed = self.ledger.has_failed();
+        self.ledger.add(&record);
+        self.report(&record)?;
+        // A soak that is resumed after it has failed first completes the triage of its findings.
+        if !had_failed {
+            self.stop_if_failed();
+        }
+        Ok(())
+    }
+
+    fn report(&mut self, record: &Record) -> anyhow::Result<()> {
+        self.print_progress(record);
+        self.save(Phase::Running)?;
+        memory::release_unused();
+        Ok(())
+    }
+
+    fn stop_if_failed(&mut self) {
+        self.is_stopping |= self.dir.manifest.stop_on_violation && self.ledger.has_failed();
+    }
+
+    fn is_report_due(&self, record: &SoakRun) -> bool {
+        let is_news = record.evidence.is_some();
         let is_routine = self.dir.manifest.is_simulated_search()
             || record.is_tiny && !record.is_harness_failure();
         let is_reported = is_news || !is_routine;
         (is_reported && !record.is_repetition) || self.reported.elapsed() >= REPORT_INTERVAL
     }
 
-    fn check_health(&mut self, record: &Record) {
+    fn check_health(&mut self, record: &SoakRun) {
         let streak = |continues: bool, count: u32| if continues { count + 1 } else { 0 };
         self.consecutive_failures = streak(record.is_harness_failure(), self.consecutive_failures);
         self.consecutive_refusals = streak(record.is_refused(), self.consecutive_refusals);
@@ -366,7 +393,7 @@ impl<'a> SoakStrategy<'a> {
 
     fn print_progress(&self, record: &Record) {
         let line = summary::progress_line(&self.ledger, record);
-        let is_violation = record.canary.is_none() && record.has_new_violation();
+        let is_violation = matches!(record, Record::Run(run) if run.has_new_violation());
         if is_violation && Screen::stderr().color {
             plimsoll_console::say::raw(&paint(Status::Invalid, &line));
         } else {
@@ -389,27 +416,43 @@ impl<'a> SoakStrategy<'a> {
 
     /// Logs a result, and keeps or removes its files.
     pub(crate) fn record(&mut self, finished: FinishedTask<'a>) -> anyhow::Result<()> {
-        let FinishedTask { task, mut record } = finished;
-        record.nth = self.ledger.numbered + 1;
-        match task {
-            Task::Run(job) => {
-                self.classify(&mut record);
-                self.store(&job, &mut record)?;
-            }
-            Task::Triage(job) => {
-                if let Some(search) = &mut self.search {
-                    search.triages.finish(&job);
-                }
-                self.start += time_lost(job.install_time(), self.dir.manifest.jobs);
-                if let Some(mut violation) = job.into_violation() {
-                    violation.nth = record.nth;
-                    record.nth += 1;
-                    self.classify(&mut violation);
-                    self.log(violation)?;
-                }
-            }
+        match finished {
+            FinishedTask::Run(job, run) => self.record_run(&job, *run),
+            FinishedTask::Triage(job, line) => self.record_triage(*job, *line),
         }
-        self.log(record)
+    }
+
+    fn record_run(&mut self, job: &Job<'_>, mut run: SoakRun) -> anyhow::Result<()> {
+        run.nth = self.ledger.numbered + 1;
+        let canary = job.canary_run(&run);
+        // The bug of a canary is deliberate, so it makes no finding.
+        if canary.is_some() {
+            run.signatures.clear();
+        }
+        self.classify(&mut run);
+        self.store(job, &mut run, canary.as_ref())?;
+        self.log_run(run, canary)
+    }
+
+    fn record_triage(&mut self, job: TriageJob<'a>, line: TriageRecord) -> anyhow::Result<()> {
+        if let Some(search) = &mut self.search {
+            search.triages.finish(&job);
+        }
+        self.start += time_lost(job.install_time(), self.dir.manifest.jobs);
+        if let Some(mut violation) = job.into_violation() {
+            violation.nth = self.ledger.numbered + 1;
+            self.classify(&mut violation);
+            self.log_run(violation, None)?;
+        }
+        self.log_triage(line)
+    }
+}
+
+/// Tells the search of a resumed soak that it has tried the profile, parts and settings of `run`.
+fn count_as_tried(ledger: &mut Ledger, run: &SoakRun, times: usize) {
+    for _ in 0..times {
+        let tried = run.part_labels.iter().chain(&run.needs).cloned();
+        ledger.search_state.count_run(&run.configuration, tried);
     }
 }
 
@@ -421,8 +464,8 @@ fn time_lost(install_time: Duration, jobs: usize) -> Duration {
 
 /// Returns whether to keep a run's directory. A canary's is kept only if the harness failed or the
 /// last run missed the bug.
-fn should_keep(record: &Record) -> bool {
-    match &record.canary {
+fn should_keep(record: &SoakRun, canary: Option<&CanaryRun>) -> bool {
+    match canary {
         // One that had to be killed has a reason, and a history that nothing has checked.
         None if record.is_cut_short() => record.reason.is_some(),
         None => {
@@ -442,7 +485,7 @@ fn should_keep(record: &Record) -> bool {
 }
 
 /// Returns whether `record` is one of the thousands of tiny runs that a broken setup can end in a night.
-fn is_surplus(record: &Record, earlier: Outcomes) -> bool {
+fn is_surplus(record: &SoakRun, earlier: Outcomes) -> bool {
     record.is_tiny
         && record.evidence.is_none()
         && !record.is_conclusive()
@@ -452,7 +495,7 @@ fn is_surplus(record: &Record, earlier: Outcomes) -> bool {
 #[cfg(test)]
 #[test]
 fn only_the_first_inconclusive_tiny_runs_are_kept() {
-    use super::record::tests::Ending;
+    use super::soak_run::tests::Ending;
 
     for (is_tiny, ending, unknown, expected) in [
         (true, Ending::Unknown, INCONCLUSIVE_KEPT_MAX, true),
@@ -460,10 +503,10 @@ fn only_the_first_inconclusive_tiny_runs_are_kept() {
         (true, Ending::Invalid, INCONCLUSIVE_KEPT_MAX, false),
         (false, Ending::Unknown, INCONCLUSIVE_KEPT_MAX, false),
     ] {
-        let record = Record {
+        let record = SoakRun {
             is_tiny,
             summary: ending.summary(),
-            ..Record::default()
+            ..SoakRun::default()
         };
         let earlier = Outcomes {
             unknown,

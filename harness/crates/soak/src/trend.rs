@@ -265,21 +265,22 @@ fn add(file: &Path, night: Night) -> anyhow::Result<()> {
 #[cfg(test)]
 pub(super) mod tests {
     use super::super::manifest::tests::manifest;
-    use super::super::record::Record;
-    use super::super::record::tests::{ended, passed};
+    use super::super::soak_run::SoakRun;
+    use super::super::soak_run::tests::{ended, passed};
     use super::super::suite::Suite;
     use super::*;
-    use crate::record::tests::Ending;
+    use crate::signature::tests::sig;
+    use crate::soak_run::tests::Ending;
     use plimsoll_driver::Shard;
 
     /// Returns a ledger with a run that passed, and one for each list of signatures.
     pub(crate) fn ledger(runs: &[&[&str]]) -> Ledger {
         let suite = Suite::of_one_configuration("", "a", Overrides::default());
         let mut ledger = Ledger::new(&suite, Shard::WHOLE);
-        ledger.add(&passed(0, "a"));
+        ledger.add_run(&passed(0, "a"));
         for (signatures, run) in runs.iter().zip(1..) {
-            ledger.add(&Record {
-                signatures: signatures.iter().map(ToString::to_string).collect(),
+            ledger.add_run(&SoakRun {
+                signatures: signatures.iter().copied().map(sig).collect(),
                 ..ended(Ending::Invalid, run, "a")
             });
         }
@@ -305,15 +306,24 @@ pub(super) mod tests {
     #[test]
     fn a_finding_is_new_or_back_or_seen_again_or_not_seen() {
         let earlier = [
-            night(&[&["back"], &["long-gone"]]),
-            night(&[&["again"], &["gone"]]),
+            night(&[&["back.log.unclassified"], &["long-gone.log.unclassified"]]),
+            night(&[&["again.log.unclassified"], &["gone.log.unclassified"]]),
         ];
         let mut trend = Trend {
             earlier: &earlier,
-            current: night(&[&["new"], &["back"], &["again"]]),
+            current: night(&[
+                &["new.log.unclassified"],
+                &["back.log.unclassified"],
+                &["again.log.unclassified"],
+            ]),
         };
         assert_eq!(
-            ["new", "back", "again"].map(|signature| trend.change(signature)),
+            [
+                "new.log.unclassified",
+                "back.log.unclassified",
+                "again.log.unclassified"
+            ]
+            .map(|signature| trend.change(signature)),
             [Change::New, Change::CameBack, Change::SeenAgain].map(Some)
         );
         assert_eq!(trend.not_seen(), [&earlier[1].findings[1]]);
@@ -322,16 +332,22 @@ pub(super) mod tests {
         trend.current.conclusive_runs = 0;
         assert!(trend.not_seen().is_empty());
         trend.earlier = &[];
-        assert_eq!(trend.change("new"), None);
+        assert_eq!(trend.change("new.log.unclassified"), None);
     }
 
     #[test]
     fn a_finding_is_not_new_because_another_of_its_signatures_names_it() {
         let trend = Trend {
-            earlier: &[night(&[&["lost", "vanished"]])],
-            current: night(&[&["vanished", "lost"]]),
+            earlier: &[night(&[&[
+                "lost.log.unclassified",
+                "vanished.log.unclassified",
+            ]])],
+            current: night(&[&["vanished.log.unclassified", "lost.log.unclassified"]]),
         };
-        assert_eq!(trend.change("vanished"), Some(Change::SeenAgain));
+        assert_eq!(
+            trend.change("vanished.log.unclassified"),
+            Some(Change::SeenAgain)
+        );
         assert!(trend.not_seen().is_empty());
     }
 
@@ -360,7 +376,11 @@ pub(super) mod tests {
     fn a_confirmed_finding_is_remembered_for_comparable_soaks() {
         let out = tempfile::tempdir().unwrap();
         let first = soak(2001, "system=kafka");
-        let night = Night::new(&ledger(&[&["lost"]]), &first, Outcome::Passed);
+        let night = Night::new(
+            &ledger(&[&["lost.log.unclassified"]]),
+            &first,
+            Outcome::Passed,
+        );
         remember(&out.path().join("soak"), &first, night);
         finish(&out.path().join("soak"), &soak(2002, "system=kafka"));
         let count = |options| confirmed(out.path(), &soak(2003, options)).len();

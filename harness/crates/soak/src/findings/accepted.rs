@@ -53,7 +53,9 @@ pub fn write_accepted(
     dir: &Path,
 ) -> anyhow::Result<PathBuf> {
     let path = |name: &str| dir.join(file_name(name, EXTENSION));
-    let file = path(&unused_name(&finding.signature, |name| path(name).exists()));
+    let file = path(&unused_name(&finding.signature.to_string(), |name| {
+        path(name).exists()
+    }));
     let scenario = finding.scenario(manifest);
     let how_to_repeat = match scenario {
         Some(_) => "`plimsoll scenario` with this file repeats it.".to_owned(),

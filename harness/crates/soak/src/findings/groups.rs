@@ -14,11 +14,12 @@ use std::sync::Arc;
 
 use plimsoll_run::InjectedFaults;
 
-use super::signature::{accompanies, damage};
 use super::{FindingGroup, Standing};
 use crate::evidence::{Identity, Known, Triage};
 use crate::losses::LossTally;
-use crate::record::Record;
+use crate::record::TriageRecord;
+use crate::signature::Signature;
+use crate::soak_run::SoakRun;
 
 /// After this many runs of a finding, further ones are only counted.
 const REPORTED_RUNS_MAX: u64 = 3;
@@ -54,7 +55,7 @@ impl FindingGroups {
     }
 
     /// Returns the findings that a run belongs to.
-    pub fn of(&self, record: &Record) -> Vec<&FindingGroup> {
+    pub fn of(&self, record: &SoakRun) -> Vec<&FindingGroup> {
         let bugs = record.bugs().into_iter();
         bugs.filter_map(|signature| {
             let faults = &record.injected.classes;
@@ -65,7 +66,7 @@ impl FindingGroups {
     }
 
     /// Returns whether each finding of `record`, which has not been added, has had enough runs to show.
-    pub fn is_repetition(&self, record: &Record) -> bool {
+    pub fn is_repetition(&self, record: &SoakRun) -> bool {
         let findings = self.of(record);
         !findings.is_empty()
             && findings.len() == record.bugs().len()
@@ -75,7 +76,7 @@ impl FindingGroups {
     }
 
     /// Returns whether `record` would start a candidate, and so must keep its evidence and its scenario.
-    pub fn needs_evidence(&self, record: &Record) -> bool {
+    pub fn needs_evidence(&self, record: &SoakRun) -> bool {
         record.bugs().into_iter().any(|signature| {
             !self.documented().any(|candidate| {
                 // A tiny scenario is much cheaper to repeat and shrink.
@@ -97,17 +98,11 @@ impl FindingGroups {
         candidates.filter(|candidate| candidate.first.evidence.is_some())
     }
 
-    /// Adds a run to the finding of each bug that it shows, or the result of a triage to its finding.
-    pub fn add(&mut self, record: &Record) {
-        match &record.triage {
-            Some(triage) => self.add_triage(triage, record.at_ms),
-            None if record.signatures.is_empty() => return,
-            None => self.add_run(record),
+    /// Adds a run to the finding of each bug that it shows.
+    pub fn add_run(&mut self, record: &SoakRun) {
+        if record.signatures.is_empty() {
+            return;
         }
-        self.regroup();
-    }
-
-    fn add_run(&mut self, record: &Record) {
         let first = Arc::new(record.clone());
         for signature in record.bugs() {
             let run = FindingGroup::of_run(signature, &first);
@@ -119,15 +114,19 @@ impl FindingGroups {
                 _ => self.candidates.push(run),
             }
         }
+        self.regroup();
     }
 
-    fn add_triage(&mut self, triage: &Triage, at_ms: u64) {
+    /// Adds the result of a triage to its finding.
+    pub fn add_triage(&mut self, line: &TriageRecord) {
+        let triage = &line.triage;
         for candidate in &mut self.candidates {
             if candidate.first.seed == triage.first_seed && candidate.signature == triage.signature
             {
-                candidate.apply_triage(triage, at_ms);
+                candidate.apply_triage(triage, line.at_ms);
             }
         }
+        self.regroup();
     }
 
     fn regroup(&mut self) {
@@ -159,7 +158,7 @@ impl FindingGroups {
         let accepted = groups.iter().filter(|group| group.is_accepted());
         let mut names = BTreeSet::from_iter(accepted.map(|group| group.name.clone()));
         for group in groups.iter_mut().filter(|group| !group.is_accepted()) {
-            group.name = unused_name(&group.signature, |name| names.contains(name));
+            group.name = unused_name(&group.signature.to_string(), |name| names.contains(name));
             names.insert(group.name.clone());
         }
         self.groups = groups;
@@ -179,11 +178,11 @@ pub(super) fn unused_name(name: &str, is_taken: impl Fn(&str) -> bool) -> String
 
 impl FindingGroup {
     /// Returns the candidate that has only the run `first`.
-    pub(super) fn of_run(signature: &String, first: &Arc<Record>) -> Self {
+    pub(super) fn of_run(signature: &Signature, first: &Arc<SoakRun>) -> Self {
         let others = first
             .signatures
             .iter()
-            .filter(|other| accompanies(other, signature));
+            .filter(|other| other.accompanies(signature));
         let mut needs = first.injected.classes.clone();
         // A long scenario has so many faults that no other run would have them all. That nodes failed
         // still tells its bug from those of tiny runs.
@@ -199,14 +198,14 @@ impl FindingGroup {
             losses.add(loss);
         }
         let name = match first.known.get(signature) {
-            Some(Known::Accepted(name)) => name,
-            _ => signature,
+            Some(Known::Accepted(name)) => name.clone(),
+            _ => signature.to_string(),
         };
         Self {
-            name: name.clone(),
-            signature: signature.clone(),
+            name,
+            signature: *signature,
             identity: Identity {
-                signatures: others.chain([signature]).cloned().collect(),
+                signatures: others.chain([signature]).copied().collect(),
                 needs,
             },
             runs: 1,
@@ -225,7 +224,7 @@ impl FindingGroup {
     }
 
     fn absorb(&mut self, other: &Self) {
-        let signatures = other.identity.signatures.iter().cloned();
+        let signatures = other.identity.signatures.iter().copied();
         self.identity.signatures.extend(signatures);
         // The repeats of a tiny scenario cannot rule out what a cluster has shown too.
         self.has_confirmed_part |= self.is_tiny() && !other.is_tiny() && other.is_violation();
@@ -248,7 +247,7 @@ impl FindingGroup {
         match &triage.hit {
             Some(hit) => {
                 let faults = &hit.faults.classes;
-                self.identity.signatures.insert(hit.signature.clone());
+                self.identity.signatures.insert(hit.signature);
                 if triage.is_minimal && !self.is_recognized() {
                     self.identity.needs.clone_from(faults);
                 } else {
@@ -275,13 +274,13 @@ impl FindingGroup {
             self.hits() == 0,
             self.first.evidence.is_none(),
             self.triage.is_some(),
-            damage(signature).is_some(),
+            signature.damage.is_some(),
             self.identity.needs.len(),
         )
     }
 
     /// Returns the signature and the classes of fault of the smallest run that showed it.
-    fn smallest_run(&self) -> (&str, &BTreeSet<String>) {
+    fn smallest_run(&self) -> (&Signature, &BTreeSet<String>) {
         match self.triage.as_ref().and_then(|triage| triage.hit.as_ref()) {
             Some(hit) if !self.is_known() => (&hit.signature, &hit.faults.classes),
             _ => (&self.signature, &self.first.injected.classes),
@@ -289,7 +288,7 @@ impl FindingGroup {
     }
 
     /// Returns whether it is the bug behind the `signature` of `run`, given these `faults`.
-    fn explains(&self, run: &Record, signature: &str, faults: &BTreeSet<String>) -> bool {
+    fn explains(&self, run: &SoakRun, signature: &Signature, faults: &BTreeSet<String>) -> bool {
         if self.known() != run.known.get(signature) {
             return false;
         }
@@ -305,7 +304,7 @@ impl FindingGroup {
     }
 
     /// Like [`Self::explains`], but until it is shrunk, a finding does not ask for any fault.
-    fn includes(&self, run: &Record, signature: &str, faults: &BTreeSet<String>) -> bool {
+    fn includes(&self, run: &SoakRun, signature: &Signature, faults: &BTreeSet<String>) -> bool {
         let assumed = if self.is_minimal() {
             faults
         } else {

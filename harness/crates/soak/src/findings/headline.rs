@@ -4,14 +4,14 @@ use plimsoll_checkers::CauseKind;
 use plimsoll_console::text::{and_list, capitalize, join, sentence, text_if};
 use plimsoll_report::TestedSystem;
 
-use super::{FindingGroup, signature};
+use super::FindingGroup;
 use crate::manifest::SoakManifest;
 use plimsoll_shrink::{describe_cause, describe_fix};
 
 impl FindingGroup {
     /// Returns what happened, and what tells it from other findings with the same anomaly.
     pub fn title(&self) -> String {
-        let anomaly = signature::anomaly(&self.signature);
+        let anomaly = self.signature.anomaly;
         let evidence = self.first.evidence.as_ref();
         let definition = evidence.and_then(|evidence| evidence.definitions.get(&anomaly));
         let what = match anomaly.title().or(definition.map(String::as_str)) {
@@ -22,12 +22,12 @@ impl FindingGroup {
             self.is_minimal() && !self.has_specific_cause() && !self.identity.needs.is_empty(),
             format!("after {}", self.needed_faults()),
         );
-        let details = join([signature::describe(&self.signature), needs], "; ");
+        let details = join([self.signature.describe(), needs], "; ");
         format!("{what} ({details})")
     }
 
     fn has_specific_cause(&self) -> bool {
-        signature::specific_cause(&self.signature).is_some()
+        self.signature.specific_cause().is_some()
     }
 
     fn needed_faults(&self) -> String {
@@ -71,7 +71,7 @@ impl FindingGroup {
         if let Some(bug) = self.known_bug() {
             return format!(
                 "This matches a known bug: {}. Its entry in plimsoll's track record lists the affected versions, and says whether a fix is known.",
-                bug.name
+                bug.name()
             );
         }
         let is_due_to_settings = self.is_permitted_loss() || self.first.fails_only_strict;

@@ -7,23 +7,22 @@
 use std::collections::BTreeSet;
 
 use super::FindingGroup;
-use super::signature::{damage, has_cause, is_same_bug, share_specific_cause};
 use crate::evidence::Identity;
+use crate::signature::Signature;
 
 impl Identity {
     /// Returns whether it is the bug behind `signature` in a run with these classes of `faults`.
-    pub fn explains(&self, signature: &str, faults: &BTreeSet<String>) -> bool {
+    pub fn explains(&self, signature: &Signature, faults: &BTreeSet<String>) -> bool {
         let mut own = self.signatures.iter();
-        own.any(|own| share_specific_cause(own, signature))
+        own.any(|own| own.shares_specific_cause(signature))
             || (self.has_signature(signature) && self.needs.is_subset(faults))
     }
 
     /// Returns whether the bug can have `signature`. One that may need damage to storage never stands for
     /// a violation without that damage.
-    pub(super) fn has_signature(&self, signature: &str) -> bool {
+    pub(super) fn has_signature(&self, signature: &Signature) -> bool {
         self.signatures.iter().any(|own| {
-            is_same_bug(own, signature)
-                && (damage(own).is_none() || damage(own) == damage(signature))
+            own.is_same_bug(signature) && (own.damage.is_none() || own.damage == signature.damage)
         })
     }
 
@@ -45,7 +44,7 @@ impl FindingGroup {
     /// kept only if no cause sets the bug apart from others with its anomaly.
     pub fn accepted_identity(&self) -> Identity {
         let mut identity = self.identity.clone();
-        if self.is_tiny() && !self.is_minimal() && has_cause(&self.signature) {
+        if self.is_tiny() && !self.is_minimal() && self.signature.cause.is_some() {
             identity.needs.clear();
         }
         identity

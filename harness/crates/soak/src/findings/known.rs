@@ -2,20 +2,20 @@
 
 use plimsoll_report::Effect;
 
-use super::signature::{anomaly, separate_bugs, share_specific_cause};
 use crate::evidence::{Identity, Known};
 use crate::manifest::SoakManifest;
-use crate::record::Record;
+use crate::signature::{Signature, separate_bugs};
+use crate::soak_run::SoakRun;
 
-impl Record {
+impl SoakRun {
     /// Notes what the soak of `manifest` knows of each signature. The run is known if each of its bugs is.
     pub fn apply_known(&mut self, manifest: &SoakManifest) {
         for signature in &self.signatures {
             let explains = |bug: &Identity| bug.explains(signature, &self.injected.classes);
             if let Some(known) = self.why_known(signature, manifest) {
-                self.known.insert(signature.clone(), known);
+                self.known.insert(*signature, known);
             } else if manifest.confirmed.iter().any(explains) {
-                self.confirmed_earlier.insert(signature.clone());
+                self.confirmed_earlier.insert(*signature);
             }
         }
         let bugs = self.bugs();
@@ -23,7 +23,7 @@ impl Record {
         self.is_known = self.is_invalid() && are_known;
     }
 
-    fn why_known(&self, signature: &str, manifest: &SoakManifest) -> Option<Known> {
+    fn why_known(&self, signature: &Signature, manifest: &SoakManifest) -> Option<Known> {
         let mut accepted = manifest.accepted.iter();
         let faults = &self.injected.classes;
         if let Some((name, _)) = accepted.find(|(_, bug)| bug.explains(signature, faults)) {
@@ -39,18 +39,18 @@ impl Record {
     /// Returns one signature for each bug that the run may show.
     ///
     /// A known bug stands for the anomalies that come with it, but for a loss only if that has the same cause.
-    pub fn bugs(&self) -> Vec<&String> {
+    pub fn bugs(&self) -> Vec<&Signature> {
         let separate = separate_bugs(&self.signatures);
-        let is_unexplained_loss = |signature: &String| {
+        let is_unexplained_loss = |signature: &Signature| {
             let mut bugs = separate.iter();
-            Effect::of(anomaly(signature)) == Effect::Loss
-                && !bugs.any(|bug| share_specific_cause(bug, signature))
+            Effect::of(signature.anomaly) == Effect::Loss
+                && !bugs.any(|bug| bug.shares_specific_cause(signature))
         };
-        let is_known = |signature: &String| self.known.contains_key(signature);
+        let is_known = |signature: &Signature| self.known.contains_key(signature);
         let new = separate_bugs(self.signatures.iter().filter(|signature| {
             !is_known(signature) && (separate.contains(signature) || is_unexplained_loss(signature))
         }));
-        let is_bug = |signature: &&String| {
+        let is_bug = |signature: &&Signature| {
             new.contains(signature) || (is_known(signature) && separate.contains(signature))
         };
         self.signatures.iter().filter(is_bug).collect()

@@ -14,11 +14,9 @@ mod page;
 mod queue;
 mod replay;
 mod replay_targets;
-mod signature;
 mod signature_inputs;
 #[cfg(test)]
 pub(super) mod tests;
-mod track_record;
 mod triage;
 mod wording;
 
@@ -30,6 +28,7 @@ use plimsoll_console::numbers::counted;
 use plimsoll_console::text::{join, text_if};
 use plimsoll_report::{Effect, Outcome};
 use plimsoll_run::Situation;
+use plimsoll_track_record::{Bug, recognized_as};
 
 pub use self::accepted::{read_accepted, write_accepted};
 pub use self::groups::FindingGroups;
@@ -37,11 +36,11 @@ pub use self::page::{page_file, write_pages};
 pub use self::queue::{Progress, TriageQueue};
 pub use self::replay_targets::already_tested;
 pub use self::signature_inputs::SignatureInputs;
-use self::track_record::KnownBug;
 pub use self::triage::TriageJob;
 use super::evidence::{HitRate, Identity, Known, Triage};
 use super::losses::LossTally;
-use super::record::Record;
+use super::soak_run::SoakRun;
+use crate::signature::Signature;
 
 /// What a finding means for the result of its soak. The most serious comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
@@ -65,7 +64,7 @@ pub struct FindingGroup {
     /// Unique in its soak. It is the name of the accepted finding, or else made from the signature.
     pub name: String,
     /// The signature that it has in the run `first`.
-    pub signature: String,
+    pub signature: Signature,
     pub identity: Identity,
     pub runs: u64,
     /// Those of its runs that were inconclusive.
@@ -86,7 +85,7 @@ pub struct FindingGroup {
     /// Whether an earlier soak has confirmed it, so that it need not recur in this one.
     is_confirmed_earlier: bool,
     /// The run that its page describes, and whose scenario is repeated and shrunk.
-    pub first: Arc<Record>,
+    pub first: Arc<SoakRun>,
     pub triage: Option<Triage>,
 }
 
@@ -104,7 +103,7 @@ impl FindingGroup {
             return Outcome::Forbidden(Effect::Outage);
         }
         if self.is_violation() && self.first.bugs().len() > 1 {
-            return Outcome::Forbidden(Effect::of(signature::anomaly(&self.signature)));
+            return Outcome::Forbidden(Effect::of(self.signature.anomaly));
         }
         self.first.result
     }
@@ -139,7 +138,7 @@ impl FindingGroup {
     /// Without any fault, the settings may be ones with which no client can work.
     pub fn is_repeated_client_stall(&self) -> bool {
         let is_stall = self.first.is_inconclusive() && self.suspects_client();
-        let follows_fault = signature::anomaly(&self.signature) != Anomaly::NoProgress;
+        let follows_fault = self.signature.anomaly != Anomaly::NoProgress;
         let has_recurred = self.hits() > 0 || self.has_confirmed_part || self.is_confirmed_earlier;
         is_stall && self.is_tiny() && follows_fault && has_recurred
     }
@@ -254,11 +253,11 @@ impl FindingGroup {
     }
 
     fn is_permitted_loss(&self) -> bool {
-        signature::needs_strict(&self.signature) && !self.is_violation()
+        self.signature.needs_strict() && !self.is_violation()
     }
 
     fn is_due_to_strict(&self) -> bool {
-        signature::needs_strict(&self.signature) && self.is_violation()
+        self.signature.needs_strict() && self.is_violation()
     }
 
     /// Returns whether the finding matches a bug of the track record.
@@ -273,8 +272,8 @@ impl FindingGroup {
         self.first.has_permitted_loss() && situations.contains(&Situation::SeveralNodesLostData)
     }
 
-    pub fn known_bug(&self) -> Option<&'static KnownBug> {
-        KnownBug::named(self.first.recognized.get(&self.signature)?)
+    pub fn known_bug(&self) -> Option<&'static Bug> {
+        recognized_as(self.first.recognized.get(&self.signature)?)
     }
 
     fn example(&self) -> Option<&ExampleFinding> {
@@ -284,7 +283,7 @@ impl FindingGroup {
 
     /// Returns whether a client library may be at fault.
     fn suspects_client(&self) -> bool {
-        signature::library(&self.signature).is_some()
+        self.signature.library.is_some()
     }
 
     pub fn sentence(&self) -> String {
@@ -299,7 +298,7 @@ impl FindingGroup {
         let anomaly = if self.is_permitted_loss() {
             Anomaly::LostWrite
         } else {
-            signature::anomaly(&self.signature)
+            self.signature.anomaly
         };
         let prefix = format!("{anomaly}: ");
         let about_anomaly = sentences

@@ -17,6 +17,7 @@ use plimsoll_spec::scenario::Scenario;
 use super::{FindingGroup, FindingGroups, wording};
 use crate::evidence::{Evidence, ReplayResult, ReplayTarget, Triage};
 use crate::manifest::{SoakDir, SoakManifest};
+use crate::signature::signature_list;
 use plimsoll_driver::entries;
 
 const TRACK_RECORD: &str = "docs/reference/track-record.md";
@@ -74,10 +75,9 @@ impl FindingGroup {
     /// Returns the bug of the track record that the finding matches, with a link to its report.
     pub fn known_bug_fact(&self) -> Option<Fact> {
         let bug = self.known_bug()?;
-        let cell = if bug.link.is_empty() {
-            Cell::from(format!("{}, in {TRACK_RECORD}", bug.name))
-        } else {
-            Cell::from(format!("{}: {}", bug.name, bug.link)).link(bug.link)
+        let cell = match bug.link() {
+            Some(link) => Cell::from(format!("{}: {link}", bug.name())).link(link),
+            None => Cell::from(format!("{}, in {TRACK_RECORD}", bug.name())),
         };
         Some(Fact::new("Likely cause", cell))
     }
@@ -259,7 +259,7 @@ impl Page<'_> {
             Block::Paragraph(finding.recognition()),
             Block::Listing(
                 "Its signatures".into(),
-                join(&finding.identity.signatures, "\n"),
+                signature_list(&finding.identity.signatures, "\n"),
             ),
             Block::Command("To accept it".into(), command),
         ]
@@ -436,7 +436,8 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
     use plimsoll_report::{Effect, Outcome};
     use serde_json::json;
 
-    use crate::record::Record;
+    use crate::signature::tests::sig;
+    use crate::soak_run::SoakRun;
 
     const CRASH: &str = "client-crash.group.in-close.confluent-kafka";
     let log = |text: &str| json!([{"text": text, "count": 2}]);
@@ -457,23 +458,23 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
         "examples": {CRASH: {"violation": violation, "requests": [], "calls": calls}},
         "decision": "3 records were lost.",
         "client_log": log("unrelated line"),
-        "cited_logs": {CRASH: log("own line"), "other": log("unrelated line")},
+        "cited_logs": {CRASH: log("own line"), "other.group.unclassified": log("unrelated line")},
         "last_lines": {CRASH: "assert: subscription"},
     });
     let evidence: Evidence = serde_json::from_value(evidence).unwrap();
     let mut findings = FindingGroups::default();
-    findings.add(&Record {
+    findings.add_run(&SoakRun {
         summary: plimsoll_report::RunSummary {
             result: Outcome::Forbidden(Effect::Anomaly),
-            ..crate::record::tests::Ending::Invalid.summary()
+            ..crate::soak_run::tests::Ending::Invalid.summary()
         },
-        signatures: vec![CRASH.to_owned()],
+        signatures: vec![sig(CRASH)],
         injected: plimsoll_run::InjectedFaults {
             classes: ["Fetch error".to_owned()].into(),
             descriptions: vec!["A Fetch request was rejected.".to_owned()],
         },
         evidence: Some(evidence.clone()),
-        ..Record::default()
+        ..SoakRun::default()
     });
     let page = Page {
         finding: findings.iter().next().unwrap(),
@@ -516,8 +517,9 @@ fn a_miss_without_faults_is_reported_only_if_a_run_with_them_hit() {
 #[cfg(test)]
 #[test]
 fn the_page_of_a_permitted_loss_has_the_decision_and_no_violations() {
-    use crate::record::Record;
-    use crate::record::tests::Ending;
+    use crate::signature::tests::sig;
+    use crate::soak_run::SoakRun;
+    use crate::soak_run::tests::Ending;
 
     let evidence = Evidence {
         sentences: vec!["lost-write: Record 32 is missing.".to_owned()],
@@ -527,11 +529,11 @@ fn the_page_of_a_permitted_loss_has_the_decision_and_no_violations() {
         ..Evidence::default()
     };
     let mut findings = FindingGroups::default();
-    findings.add(&Record {
+    findings.add_run(&SoakRun {
         summary: Ending::PermittedLoss.summary(),
-        signatures: vec!["permitted-loss-one-node.log.power-loss".to_owned()],
+        signatures: vec![sig("permitted-loss-one-node.log.power-loss")],
         evidence: Some(evidence.clone()),
-        ..Record::default()
+        ..SoakRun::default()
     });
     let page = Page {
         finding: findings.iter().next().unwrap(),

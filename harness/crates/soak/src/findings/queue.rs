@@ -15,6 +15,7 @@ use plimsoll_spec::options::Overrides;
 use super::triage::{TriageJob, TriageStage};
 use super::{FindingGroup, FindingGroups, Standing};
 use crate::manifest::SoakManifest;
+use crate::signature::Signature;
 use plimsoll_driver::millis;
 
 /// Triage gets one part in this many of the soak's time. A run spends about 75% of its time in its
@@ -48,7 +49,7 @@ pub struct Progress {
 struct RunningJob {
     stage: TriageStage,
     is_tiny: bool,
-    signature: String,
+    signature: Signature,
 }
 
 impl RunningJob {
@@ -56,7 +57,7 @@ impl RunningJob {
         Self {
             stage: job.stage,
             is_tiny: job.is_tiny(),
-            signature: job.signature().to_owned(),
+            signature: *job.signature(),
         }
     }
 }

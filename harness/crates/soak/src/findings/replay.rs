@@ -8,11 +8,10 @@ use std::path::Path;
 use plimsoll_spec::options::{Overrides, Setting};
 
 use super::replay_targets::{Replacement, replacements};
-use super::signature::is_same_bug;
 use crate::evidence::{Replay, ReplayResult, Triage};
-use crate::record::Record;
 use crate::retention;
 use crate::runner::Runner;
+use crate::soak_run::SoakRun;
 
 /// A replay ends with its first hit, or after this many runs. A finding that did not recur gets one.
 const RUNS_MAX: u64 = 2;
@@ -60,7 +59,7 @@ pub(super) fn replay(
 fn repeat(
     triage: &Triage,
     may_run: &dyn Fn() -> bool,
-    mut run: impl FnMut(u64) -> Record,
+    mut run: impl FnMut(u64) -> SoakRun,
 ) -> ReplayResult {
     let runs_max = if triage.hits > 0 { RUNS_MAX } else { 1 };
     let mut runs = 0;
@@ -72,7 +71,7 @@ fn repeat(
         }
         let record = run(triage.seed.wrapping_add(offset));
         let mut signatures = record.signatures.iter();
-        if signatures.any(|signature| is_same_bug(signature, &triage.signature)) {
+        if signatures.any(|signature| signature.is_same_bug(&triage.signature)) {
             return ReplayResult::Hit { runs: runs + 1 };
         } else if record.is_conclusive() {
             runs += 1;
@@ -96,7 +95,8 @@ fn repeat(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::record::tests::Ending::{self, *};
+    use crate::signature::tests::sig;
+    use crate::soak_run::tests::Ending::{self, *};
     use plimsoll_systems::SystemChoice;
 
     const FOUND: &str = "lost-write.log.never-sent.sarama";
@@ -104,16 +104,16 @@ mod tests {
 
     fn result(runs: &[(Ending, &str)]) -> ReplayResult {
         let triage = Triage {
-            signature: FOUND.to_owned(),
+            signature: sig(FOUND),
             hits: 1,
             ..Triage::default()
         };
         repeat(&triage, &|| !runs.is_empty(), |seed| {
             let (ending, signature) = runs[seed as usize];
-            Record {
+            SoakRun {
                 summary: ending.summary(),
-                signatures: Vec::from_iter((ending == Invalid).then(|| signature.to_owned())),
-                ..Record::default()
+                signatures: Vec::from_iter((ending == Invalid).then(|| sig(signature))),
+                ..SoakRun::default()
             }
         })
     }
@@ -125,7 +125,7 @@ mod tests {
             result(&[(Valid, ""), (Invalid, FOUND)]),
             ReplayResult::Hit { runs: 2 }
         );
-        let others = vec![OTHER.to_owned()];
+        let others = vec![sig(OTHER)];
         assert_eq!(
             result(&[(Unknown, ""), (Invalid, OTHER)]),
             ReplayResult::Missed { runs: 1, others }
@@ -144,9 +144,9 @@ mod tests {
             runs: 2,
             ..Triage::default()
         };
-        let result = repeat(&triage, &|| true, |_| Record {
+        let result = repeat(&triage, &|| true, |_| SoakRun {
             summary: Valid.summary(),
-            ..Record::default()
+            ..SoakRun::default()
         });
         assert!(matches!(result, ReplayResult::Missed { runs: 1, .. }));
     }

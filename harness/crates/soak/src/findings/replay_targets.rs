@@ -5,8 +5,8 @@ use std::cmp::max_by_key;
 use plimsoll_spec::options::{Options, Overrides, Setting};
 use plimsoll_systems::SystemChoice;
 use plimsoll_systems::client_library::{ClientChoice, Library};
+use plimsoll_track_record::Version;
 
-use super::track_record::parse_version;
 use crate::evidence::{Replay, ReplayResult, ReplayTarget};
 
 /// A component that a replay uses in place of the run's own.
@@ -69,7 +69,7 @@ fn apache_kafka(options: &Options) -> Replacement {
 fn newest_version(options: &Options) -> Option<Replacement> {
     let (library, version) = options.library_version()?;
     let newest = max_by_key(library.newest_version(), version, |version| {
-        parse_version(version)
+        Version::parse(version)
     });
     Some(Replacement {
         target: ReplayTarget::NewestVersion,

@@ -8,28 +8,28 @@ use plimsoll_checkers::{
 };
 use plimsoll_run::{FinishedRun, Situation};
 use plimsoll_spec::options::{Acks, Options};
-use plimsoll_systems::client_library::Library;
+use plimsoll_track_record::{Damage, Software, Symptom, Version, recognize};
+use plimsoll_workloads::WorkloadChoice;
 
-use super::signature::{OTHER_LIBRARY, Signature, needs_strict};
-use super::track_record::{KnownBug, Software};
-use crate::record::Record;
+use crate::signature::{Signature, SuspectLibrary};
+use crate::soak_run::SoakRun;
 
-/// The kinds of damage to storage and their names in a signature, the worst first.
-const DAMAGE: [(Situation, &str); 4] = [
-    (Situation::Corruption, "corruption"),
-    (Situation::DiskLoss, "disk-loss"),
-    (Situation::DiskError, "disk-error"),
-    (Situation::PowerLoss, "power-loss"),
+/// The kinds of damage to storage and the situations that show them, the worst first.
+const DAMAGE: [(Situation, Damage); 4] = [
+    (Situation::Corruption, Damage::Corruption),
+    (Situation::DiskLoss, Damage::DiskLoss),
+    (Situation::DiskError, Damage::DiskError),
+    (Situation::PowerLoss, Damage::PowerLoss),
 ];
 
-/// One signature of a run.
-struct RunSignature {
-    signature: Signature,
+/// What one signature of a run is made from.
+struct RunSymptom {
+    symptom: Symptom,
     /// The position of its violation among the run's examples, if it has one.
     position: Option<usize>,
 }
 
-/// What decides a run's signatures, apart from its [`Record`].
+/// What decides a run's signatures, apart from its [`SoakRun`].
 pub struct SignatureInputs {
     /// Whether the settings are those that people choose in order to lose nothing.
     is_durable: bool,
@@ -40,8 +40,9 @@ pub struct SignatureInputs {
     causes: Vec<LossCause>,
     /// The distinct violations, or else a blocked call or stalled clients whose stall has no known reason.
     violations: Vec<Finding>,
-    library: Option<&'static str>,
-    tested: Vec<(Software, String)>,
+    workload: WorkloadChoice,
+    library: Option<SuspectLibrary>,
+    tested: Vec<(Software, Version)>,
 }
 
 impl SignatureInputs {
@@ -60,10 +61,11 @@ impl SignatureInputs {
             None
         };
         let versions = std::iter::once(&run.system_version).chain(&run.upgrade_version);
-        let systems = versions.filter_map(|version| Some((system?, version.clone())));
+        let systems = versions.filter_map(|version| Some((system?, Version::parse(version)?)));
         let library = options.library_version();
-        let library =
-            library.map(|(client, version)| (Software::Client(client), version.to_owned()));
+        let library = library.and_then(|(client, version)| {
+            Some((Software::Client(client), Version::parse(version)?))
+        });
         let violations = run.examples.iter().map(|example| example.violation.clone());
         Self {
             unrecovered: run.scenario.stall,
@@ -84,50 +86,47 @@ impl SignatureInputs {
         let library = options
             .client
             .bundled()
-            .map_or(OTHER_LIBRARY, Library::name);
+            .map_or(SuspectLibrary::Own, SuspectLibrary::Bundled);
         Self {
             is_durable: options.acks == Acks::All && !options.unclean_elections,
             stall: None,
             unrecovered: None,
             causes,
             violations,
+            workload: options.workload,
             library: options.client.is_library().then_some(library),
             tested: Vec::new(),
         }
     }
 
     /// Gives `record` its signatures, and recognizes them. Returns the position of each one's violation.
-    pub fn apply_to(&self, record: &mut Record) -> BTreeMap<String, usize> {
+    pub fn apply_to(&self, record: &mut SoakRun) -> BTreeMap<Signature, usize> {
         record.suspects_overload = self.is_stall_of_unstable_cluster(record);
         record.fails_only_strict =
             record.has_new_violation() && Finding::fail_only_strict(&self.violations);
         let mut positions = BTreeMap::new();
-        for RunSignature {
-            signature,
-            position,
-        } in self.signatures(record)
-        {
-            let name = signature.to_string();
-            if record.signatures.contains(&name) {
+        for RunSymptom { symptom, position } in self.symptoms(record) {
+            let signature = self.signature(&symptom);
+            if record.signatures.contains(&signature) {
                 continue;
             }
-            if let Some(bug) = KnownBug::recognize(&signature, &self.tested) {
-                record.recognized.insert(name.clone(), bug.name.to_owned());
+            if let Some(bug) = recognize(&symptom, &self.tested) {
+                record.recognized.insert(signature, bug.name().to_owned());
             }
-            if signature.component == Component::Client && signature.library.is_some() {
-                record.library_signatures.insert(name.clone());
+            if symptom.component == Component::Client && signature.library.is_some() {
+                record.library_signatures.insert(signature);
             }
             if let Some(position) = position {
-                positions.insert(name.clone(), position);
+                positions.insert(signature, position);
             }
-            record.signatures.push(name);
+            record.signatures.push(signature);
         }
         positions
     }
 
     /// Returns whether the run stalled after losing a leader without any fault. A broker that is starved of
     /// CPU loses its session in this way, so the stall is no evidence against the system.
-    fn is_stall_of_unstable_cluster(&self, record: &Record) -> bool {
+    fn is_stall_of_unstable_cluster(&self, record: &SoakRun) -> bool {
         let reached = |situation| record.situations.contains(&situation);
         record.is_inconclusive()
             && (self.stall.is_some() || self.unrecovered.is_some())
@@ -136,7 +135,7 @@ impl SignatureInputs {
     }
 
     /// Returns the storage fault that caused a loss, and did not merely occur in the same run.
-    fn storage_loss(&self, record: &Record) -> Option<CauseKind> {
+    fn storage_loss(&self, record: &SoakRun) -> Option<CauseKind> {
         if !self.causes.is_empty() {
             let is_storage =
                 |cause: &&LossCause| cause.kind.is_storage() && cause.permitted == Permitted::Yes;
@@ -151,50 +150,50 @@ impl SignatureInputs {
             return None;
         }
         match worst_damage(record)? {
-            (Situation::PowerLoss, _) => Some(CauseKind::PowerLoss),
+            Damage::PowerLoss => Some(CauseKind::PowerLoss),
             _ => Some(CauseKind::DiskLoss),
         }
     }
 
-    /// Returns the signatures of the run's findings, the most serious first.
-    fn signatures(&self, record: &Record) -> Vec<RunSignature> {
-        let mut signatures = if record.has_new_violation() {
+    /// Returns the symptoms of the run's findings, the most serious first.
+    fn symptoms(&self, record: &SoakRun) -> Vec<RunSymptom> {
+        let mut symptoms = if record.has_new_violation() {
             self.of_violations(record)
-        } else if let Some(signature) = self.of_permitted_loss(record) {
-            vec![signature]
+        } else if let Some(loss) = self.of_permitted_loss(record) {
+            vec![loss]
         } else if record.is_inconclusive() && !self.is_stall_of_unstable_cluster(record) {
             self.of_stall(record)
         } else {
             Vec::new()
         };
-        signatures.sort_by_cached_key(|RunSignature { signature, .. }| {
+        symptoms.sort_by_cached_key(|RunSymptom { symptom, .. }| {
             (
-                needs_strict(&signature.to_string()),
-                signature.anomaly.root_rank().unwrap_or(u8::MAX),
-                signature.anomaly,
-                signature.cause.is_none(),
-                signature.cause,
+                self.signature(symptom).needs_strict(),
+                symptom.anomaly.root_rank().unwrap_or(u8::MAX),
+                symptom.anomaly,
+                symptom.cause.is_none(),
+                symptom.cause,
             )
         });
-        signatures
+        symptoms
     }
 
-    fn of_violations(&self, record: &Record) -> Vec<RunSignature> {
+    fn of_violations(&self, record: &SoakRun) -> Vec<RunSymptom> {
         let of_violation = |(position, violation): (usize, &Finding)| {
             let Finding { anomaly, cause, .. } = violation;
             let kind = cause.kind.known();
-            let of = |anomaly| self.signature(record, anomaly, kind, cause.component);
+            let of = |anomaly| self.symptom(record, anomaly, kind, cause.component);
             // A key-value store does not name the cause of each finding.
             let may_be_storage =
                 kind.is_none_or(CauseKind::is_storage) && cause.component != Component::Unknown;
-            let signature = if violation.is_due_to_strict {
+            let symptom = if violation.is_due_to_strict {
                 let storage = self.of_storage_loss(record).filter(|_| may_be_storage);
-                storage.map_or_else(|| of(Anomaly::StrictLoss), |found| found.signature)
+                storage.map_or_else(|| of(Anomaly::StrictLoss), |found| found.symptom)
             } else {
                 of(*anomaly)
             };
-            RunSignature {
-                signature,
+            RunSymptom {
+                symptom,
                 position: Some(position),
             }
         };
@@ -205,14 +204,14 @@ impl SignatureInputs {
             .collect()
     }
 
-    fn of_permitted_loss(&self, record: &Record) -> Option<RunSignature> {
+    fn of_permitted_loss(&self, record: &SoakRun) -> Option<RunSymptom> {
         let has_permitted_loss = record.has_permitted_loss()
             || (self.unrecovered.is_some() && record.totals.lost_acked > Some(0));
         self.of_storage_loss(record).filter(|_| has_permitted_loss)
     }
 
     /// A loss that a storage fault caused despite durable settings is a finding, although it is permitted.
-    fn of_storage_loss(&self, record: &Record) -> Option<RunSignature> {
+    fn of_storage_loss(&self, record: &SoakRun) -> Option<RunSymptom> {
         if !self.is_durable {
             return None;
         }
@@ -225,8 +224,8 @@ impl SignatureInputs {
         Some(self.of_cluster(record, anomaly, Some(cause)))
     }
 
-    /// Returns the signatures of an inconclusive run in which the cluster or its clients got stuck.
-    fn of_stall(&self, record: &Record) -> Vec<RunSignature> {
+    /// Returns the symptoms of an inconclusive run in which the cluster or its clients got stuck.
+    fn of_stall(&self, record: &SoakRun) -> Vec<RunSymptom> {
         let has = |anomaly| {
             self.violations
                 .iter()
@@ -251,7 +250,7 @@ impl SignatureInputs {
         // Without a fault, there was nothing to recover from.
         if record.totals.faults == Some(0) {
             for stall in &mut stalls {
-                stall.signature.anomaly = Anomaly::NoProgress;
+                stall.symptom.anomaly = Anomaly::NoProgress;
             }
         }
         stalls
@@ -259,47 +258,51 @@ impl SignatureInputs {
 
     fn of_cluster(
         &self,
-        record: &Record,
+        record: &SoakRun,
         anomaly: Anomaly,
         cause: Option<CauseKind>,
-    ) -> RunSignature {
-        RunSignature {
-            signature: self.signature(record, anomaly, cause, Component::Broker),
+    ) -> RunSymptom {
+        RunSymptom {
+            symptom: self.symptom(record, anomaly, cause, Component::Broker),
             position: None,
         }
     }
 
-    fn signature(
+    fn symptom(
         &self,
-        record: &Record,
+        record: &SoakRun,
         anomaly: Anomaly,
         cause: Option<CauseKind>,
         component: Component,
-    ) -> Signature {
-        let library = match component {
+    ) -> Symptom {
+        let damage = match component {
+            Component::Client => None,
+            _ => worst_damage(record),
+        };
+        Symptom {
+            anomaly,
+            workload: self.workload,
+            cause,
+            component,
+            damage,
+        }
+    }
+
+    fn signature(&self, symptom: &Symptom) -> Signature {
+        let library = match symptom.component {
             Component::Client | Component::Unknown => self.library,
             _ => None,
         };
-        let damage = match component {
-            Component::Client => None,
-            _ => worst_damage(record).map(|(_, name)| name),
-        };
-        Signature {
-            anomaly,
-            workload: record.workload.clone(),
-            cause,
-            component,
-            library,
-            damage,
-        }
+        Signature::new(symptom, library)
     }
 }
 
 /// Returns the first entry of [`DAMAGE`] that the run reached.
-fn worst_damage(record: &Record) -> Option<(Situation, &'static str)> {
+fn worst_damage(record: &SoakRun) -> Option<Damage> {
     DAMAGE
         .into_iter()
         .find(|(situation, _)| record.situations.contains(situation))
+        .map(|(_, damage)| damage)
 }
 
 #[cfg(test)]
@@ -307,13 +310,15 @@ mod tests {
     use plimsoll_spec::options::Overrides;
 
     use super::*;
-    use crate::record::tests::Ending;
+    use crate::signature::signature_list;
+    use crate::signature::tests::sig;
+    use crate::soak_run::tests::Ending;
 
-    fn names(inputs: &SignatureInputs, record: &Record) -> Vec<String> {
-        let signatures = inputs.signatures(record);
-        signatures
+    fn names(inputs: &SignatureInputs, record: &SoakRun) -> Vec<String> {
+        let symptoms = inputs.symptoms(record);
+        symptoms
             .iter()
-            .map(|found| found.signature.to_string())
+            .map(|found| inputs.signature(&found.symptom).to_string())
             .collect()
     }
 
@@ -344,11 +349,10 @@ mod tests {
             ),
         ];
         let options = "client=sarama".parse::<Overrides>().unwrap().options();
-        let record = Record {
+        let record = SoakRun {
             summary: Ending::Invalid.summary(),
-            workload: "log".into(),
             situations: [Situation::PowerLoss].into(),
-            ..Record::default()
+            ..SoakRun::default()
         };
         assert_eq!(
             names(
@@ -366,7 +370,10 @@ mod tests {
 
     #[test]
     fn a_stall_needs_a_fault_to_be_a_failed_recovery_and_one_of_consumers_names_the_library() {
-        let options = "client=sarama".parse::<Overrides>().unwrap().options();
+        let options = "client=sarama workload=txn"
+            .parse::<Overrides>()
+            .unwrap()
+            .options();
         for (faults, stalled, expected) in [
             (1, Stall::Cluster, "not-recovered.txn.unclassified"),
             (
@@ -377,10 +384,9 @@ mod tests {
             (0, Stall::Cluster, "no-progress.txn.unclassified"),
             (0, Stall::Consumers, "no-progress.txn.unclassified.sarama"),
         ] {
-            let record = Record {
+            let record = SoakRun {
                 summary: Ending::Unknown.with(|totals| totals.faults = Some(faults)),
-                workload: "txn".into(),
-                ..Record::default()
+                ..SoakRun::default()
             };
             let mut inputs = SignatureInputs {
                 unrecovered: Some(stalled),
@@ -413,25 +419,44 @@ mod tests {
             (0, UnknownOutcome, "no-progress.log.unclassified"),
             (1, NoInSyncReplica, "not-recovered.log.unclassified"),
         ] {
-            let mut record = Record {
+            let mut record = SoakRun {
                 summary: Ending::Unknown.with(|totals| totals.faults = Some(faults)),
-                workload: "log".into(),
                 situations: [situation].into(),
-                ..Record::default()
+                ..SoakRun::default()
             };
             inputs.apply_to(&mut record);
-            assert_eq!(record.signatures.concat(), expected);
+            assert_eq!(signature_list(&record.signatures, ""), expected);
             assert_eq!(record.suspects_overload, expected.is_empty());
         }
     }
 
     #[test]
+    fn a_skipped_marker_on_an_affected_kafka_is_recognized() {
+        let options = "client=java workload=txn"
+            .parse::<Overrides>()
+            .unwrap()
+            .options();
+        let cause = Some(CauseKind::WrongMarker);
+        let torn = violation(Anomaly::TornTransaction, Component::Unknown, cause);
+        let inputs = SignatureInputs {
+            tested: vec![(Software::Kafka, Version::parse("4.4.0").unwrap())],
+            ..SignatureInputs::from_simulation(&options, Vec::new(), vec![torn])
+        };
+        let mut record = SoakRun {
+            summary: Ending::Invalid.summary(),
+            ..SoakRun::default()
+        };
+        inputs.apply_to(&mut record);
+        let signature = sig("torn-transaction.txn.wrong-marker.java");
+        assert_eq!(record.recognized[&signature], "KAFKA-20734");
+    }
+
+    #[test]
     fn a_stalled_producer_names_its_library() {
         let options = "client=sarama".parse::<Overrides>().unwrap().options();
-        let record = Record {
+        let record = SoakRun {
             summary: Ending::Unknown.with(|totals| totals.faults = Some(1)),
-            workload: "log".into(),
-            ..Record::default()
+            ..SoakRun::default()
         };
         let stall = violation(Anomaly::StalledProducer, Component::Unknown, None);
         let inputs = SignatureInputs {
@@ -445,10 +470,9 @@ mod tests {
     #[test]
     fn a_fatal_error_is_a_finding_only_if_the_checker_explains_it() {
         let options = "client=sarama".parse::<Overrides>().unwrap().options();
-        let record = Record {
+        let record = SoakRun {
             summary: Ending::Unknown.summary(),
-            workload: "log".into(),
-            ..Record::default()
+            ..SoakRun::default()
         };
         let mut inputs = SignatureInputs::from_simulation(&options, Vec::new(), Vec::new());
         assert!(names(&inputs, &record).is_empty());
@@ -462,10 +486,10 @@ mod tests {
     #[test]
     fn a_storage_fault_that_did_not_cause_the_loss_makes_no_finding() {
         use plimsoll_checkers::CauseKind;
-        let record = Record {
+        let record = SoakRun {
             summary: Ending::PermittedLoss.summary(),
             situations: [Situation::PowerLoss, Situation::ForcedElection].into(),
-            ..Record::default()
+            ..SoakRun::default()
         };
         for (kind, count) in [(CauseKind::UncleanElection, 0), (CauseKind::PowerLoss, 1)] {
             let cause = LossCause {
@@ -480,7 +504,7 @@ mod tests {
                 vec![cause],
                 Vec::new(),
             );
-            assert_eq!(inputs.signatures(&record).len(), count, "{kind:?}");
+            assert_eq!(inputs.symptoms(&record).len(), count, "{kind:?}");
         }
     }
 
@@ -514,23 +538,22 @@ mod tests {
             let loss = loss.due_to_strict_if(true);
             let bug = violation(Anomaly::Custom("zero"), Component::Broker, None);
             let record_of = |violations| {
-                let mut record = Record {
+                let mut record = SoakRun {
                     summary: Ending::Invalid.summary(),
-                    workload: "log".into(),
                     situations: [Situation::PowerLoss, situation].into(),
-                    ..Record::default()
+                    ..SoakRun::default()
                 };
                 SignatureInputs::from_simulation(&options, Vec::new(), violations)
                     .apply_to(&mut record);
                 record
             };
             let alone = record_of(vec![loss.clone()]);
-            assert_eq!(alone.signatures, [expected]);
+            assert_eq!(alone.signatures, [sig(expected)]);
             assert!(alone.fails_only_strict);
             let mixed = record_of(vec![loss, bug]);
             assert_eq!(
                 mixed.signatures,
-                ["zero.log.unclassified.power-loss", expected]
+                ["zero.log.unclassified.power-loss", expected].map(sig)
             );
             assert!(!mixed.fails_only_strict);
         }
@@ -539,13 +562,13 @@ mod tests {
     #[test]
     fn a_loss_of_unknown_cause_can_fail_only_because_of_strict() {
         let loss = violation(Anomaly::LostWrite, Component::Unknown, None).due_to_strict_if(true);
-        let mut record = Record {
+        let mut record = SoakRun {
             summary: Ending::Invalid.summary(),
-            ..Record::default()
+            ..SoakRun::default()
         };
         SignatureInputs::from_simulation(&Options::default(), Vec::new(), vec![loss])
             .apply_to(&mut record);
-        assert!(needs_strict(&record.signatures[0]) && record.fails_only_strict);
+        assert!(record.signatures[0].needs_strict() && record.fails_only_strict);
     }
 
     #[test]
@@ -565,11 +588,10 @@ mod tests {
             ("acks=1", &[PowerLoss], ""),
             ("unclean-elections", &[PowerLoss], ""),
         ] {
-            let record = Record {
+            let record = SoakRun {
                 summary: Ending::PermittedLoss.summary(),
-                workload: "log".into(),
                 situations: situations.iter().copied().collect(),
-                ..Record::default()
+                ..SoakRun::default()
             };
             let options = options.parse::<Overrides>().unwrap().options();
             assert_eq!(

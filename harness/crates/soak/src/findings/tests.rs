@@ -11,8 +11,11 @@ use crate::evidence::{Evidence, Hit};
 use crate::manifest::tests::manifest;
 use crate::manifest::{SoakManifest, Source};
 use crate::plan::{Plan, ScenarioPart};
-use crate::record::tests::Ending;
-use crate::record::tests::ended;
+use crate::record::tests::triage_line;
+use crate::record::{Record, TriageRecord};
+use crate::signature::tests::sig;
+use crate::soak_run::tests::Ending;
+use crate::soak_run::tests::ended;
 
 const LOST: &str = "lost-write.log.unclassified.sarama";
 const PRODUCE: &str = "Produce error";
@@ -27,15 +30,15 @@ fn faults(classes: &[&str]) -> InjectedFaults {
 }
 
 /// A run of a test that the user wrote.
-fn run(signatures: &[&str]) -> Record {
-    Record {
-        signatures: signatures.iter().map(ToString::to_string).collect(),
+fn run(signatures: &[&str]) -> SoakRun {
+    SoakRun {
+        signatures: signatures.iter().copied().map(sig).collect(),
         evidence: Some(Evidence::default()),
         ..ended(Ending::Invalid, 0, "a")
     }
 }
 
-fn generated_run(number: u64, settings: &str, signatures: &[&str], classes: &[&str]) -> Record {
+fn generated_run(number: u64, settings: &str, signatures: &[&str], classes: &[&str]) -> SoakRun {
     let text = "title = 't'\nsteps = [{inject='reset-connection'}, {heal='all'}]";
     let plan = Plan {
         profile: "a".to_owned(),
@@ -46,7 +49,7 @@ fn generated_run(number: u64, settings: &str, signatures: &[&str], classes: &[&s
             ..ScenarioPart::default()
         }],
     };
-    Record {
+    SoakRun {
         run: number,
         seed: number,
         at_ms: 1000 * number,
@@ -57,49 +60,63 @@ fn generated_run(number: u64, settings: &str, signatures: &[&str], classes: &[&s
     }
 }
 
-pub fn tiny_run(number: u64, signatures: &[&str], classes: &[&str]) -> Record {
+pub fn tiny_run(number: u64, signatures: &[&str], classes: &[&str]) -> SoakRun {
     let settings = "system=kafka nodes=1 replication-factor=1 isolation=none";
     generated_run(number, settings, signatures, classes)
 }
 
 /// The result of a triage in which `run` did not recur.
-pub fn missed(run: &Record) -> Record {
+pub fn missed(run: &SoakRun) -> TriageRecord {
     let plan = run.plan.as_ref().unwrap();
-    Record {
+    let triage = Triage {
+        signature: run.signatures[0],
+        first_seed: run.seed,
+        steps: plan.steps().cloned().collect(),
+        settings: plan.settings.clone(),
+        runs: 10,
+        ..Triage::default()
+    };
+    TriageRecord {
         at_ms: run.at_ms + 5000,
-        triage: Some(Triage {
-            signature: run.signatures[0].clone(),
-            first_seed: run.seed,
-            steps: plan.steps().cloned().collect(),
-            settings: plan.settings.clone(),
-            runs: 10,
-            ..Triage::default()
-        }),
-        ..Record::default()
+        ..triage_line(triage)
     }
 }
 
 /// The result of shrinking `run` to these classes of fault.
-pub fn shrunk(run: &Record, classes: &[&str]) -> Record {
-    let mut record = missed(run);
-    let triage = record.triage.as_mut().unwrap();
-    (triage.hits, triage.is_minimal) = (10, true);
-    triage.hit = Some(Hit {
-        signature: run.signatures[0].clone(),
+pub fn shrunk(run: &SoakRun, classes: &[&str]) -> TriageRecord {
+    let mut line = missed(run);
+    (line.triage.hits, line.triage.is_minimal) = (10, true);
+    line.triage.hit = Some(Hit {
+        signature: run.signatures[0],
         faults: faults(classes),
     });
-    record
+    line
+}
+
+/// Makes the lines of a log from runs and triages.
+macro_rules! log {
+    ($($line:expr),+ $(,)?) => {
+        vec![$(Record::from($line.clone())),+]
+    };
 }
 
 /// Adds the records as a soak does.
-fn findings_of<'a>(records: impl IntoIterator<Item = &'a Record>) -> FindingGroups {
+fn findings_of<'a, T>(records: impl IntoIterator<Item = &'a T>) -> FindingGroups
+where
+    T: Clone + Into<Record> + 'a,
+{
     let mut findings = FindingGroups::default();
     for record in records {
-        let mut record = record.clone();
-        if !findings.needs_evidence(&record) {
-            (record.evidence, record.plan) = (None, None);
+        match record.clone().into() {
+            Record::Run(mut run) => {
+                if !findings.needs_evidence(&run) {
+                    (run.evidence, run.plan) = (None, None);
+                }
+                findings.add_run(&run);
+            }
+            Record::Triage(line) => findings.add_triage(&line),
+            other => panic!("it has no findings: {other:?}"),
         }
-        findings.add(&record);
     }
     findings
 }
@@ -210,7 +227,7 @@ fn a_known_bug_stands_for_a_loss_only_if_that_has_its_cause() {
         assert_eq!(standings, [Standing::Known, Standing::Undecided]);
     }
     let mut explained = tiny_run(1, &[late_end, "lost-write.txn.late-end-txn"], &[]);
-    explained.recognized = [(late_end.to_owned(), "KAFKA-17754".to_owned())].into();
+    explained.recognized = [(sig(late_end), "KAFKA-17754".to_owned())].into();
     explained.apply_known(&manifest());
     assert!(explained.is_known);
 }
@@ -220,7 +237,7 @@ fn a_bug_of_the_track_record_fails_a_soak_only_on_request() {
     let signature = "torn-transaction.txn.late-end-txn";
     for (fails_on_known, expected) in [(false, Standing::Known), (true, Standing::Confirmed)] {
         let mut run = tiny_run(1, &[signature], &[]);
-        run.recognized = [(signature.to_owned(), "KAFKA-17754".to_owned())].into();
+        run.recognized = [(sig(signature), "KAFKA-17754".to_owned())].into();
         run.apply_known(&SoakManifest {
             fails_on_known,
             ..manifest()
@@ -238,7 +255,7 @@ fn a_bug_of_the_library_is_only_listed_if_the_soak_tests_the_brokers() {
     ] {
         let mut run = tiny_run(1, &[LOST], &[]);
         if is_library_at_fault {
-            run.library_signatures.insert(LOST.to_owned());
+            run.library_signatures.insert(sig(LOST));
         }
         run.apply_known(&SoakManifest {
             source: Source::Generated,
@@ -252,7 +269,7 @@ fn a_bug_of_the_library_is_only_listed_if_the_soak_tests_the_brokers() {
 #[test]
 fn a_finding_that_an_earlier_soak_confirmed_need_not_recur() {
     let first = tiny_run(1, &[LOST], &[PRODUCE]);
-    let earlier = findings_of([&first, &shrunk(&first, &[PRODUCE])]);
+    let earlier = findings_of(&log![first, shrunk(&first, &[PRODUCE])]);
     let next_soak = SoakManifest {
         confirmed: vec![only(&earlier).accepted_identity()],
         ..manifest()
@@ -263,7 +280,7 @@ fn a_finding_that_an_earlier_soak_confirmed_need_not_recur() {
     ] {
         let mut run = tiny_run(1, &[LOST], &[class]);
         run.apply_known(&next_soak);
-        let findings = findings_of([&run, &missed(&run)]);
+        let findings = findings_of(&log![run, missed(&run)]);
         assert_eq!(only(&findings).standing(), expected);
     }
 }
@@ -271,15 +288,15 @@ fn a_finding_that_an_earlier_soak_confirmed_need_not_recur() {
 #[test]
 fn a_finding_is_established_only_if_it_was_repeated_or_explained() {
     let once = tiny_run(1, &[LOST], &[PRODUCE]);
-    let permitted = Record {
+    let permitted = SoakRun {
         summary: Ending::PermittedLoss.summary(),
         ..tiny_run(1, &["permitted-loss-one-node.log.power-loss"], &[])
     };
     for (records, expected) in [
-        (vec![once.clone()], false),
-        (vec![once.clone(), missed(&once)], false),
-        (vec![once.clone(), shrunk(&once, &[])], true),
-        (vec![permitted], true),
+        (log![once], false),
+        (log![once, missed(&once)], false),
+        (log![once, shrunk(&once, &[])], true),
+        (log![permitted], true),
     ] {
         assert_eq!(only(&findings_of(&records)).is_established(), expected);
     }
@@ -293,7 +310,7 @@ fn an_accepted_cause_needs_only_the_faults_that_shrinking_has_shown_it_to_need()
     assert!(is_known(&unshrunk, &[with_cause], &[PRODUCE]));
     assert!(!is_known(&unshrunk, &[LOST], &[PRODUCE]));
     let run = run(with_cause);
-    let minimal = accept(&findings_of([&run, &shrunk(&run, &[PRODUCE])]));
+    let minimal = accept(&findings_of(&log![run, shrunk(&run, &[PRODUCE])]));
     assert!(is_known(&minimal, &[with_cause], &[PRODUCE]));
     assert!(!is_known(&minimal, &[with_cause], &[METADATA]));
 }
@@ -301,7 +318,7 @@ fn an_accepted_cause_needs_only_the_faults_that_shrinking_has_shown_it_to_need()
 #[test]
 fn without_a_cause_an_accepted_finding_covers_only_runs_with_the_faults_that_it_needs() {
     let run = tiny_run(1, &[LOST], &[PRODUCE, FETCH]);
-    let accepted = accept(&findings_of([&run, &shrunk(&run, &[PRODUCE])]));
+    let accepted = accept(&findings_of(&log![run, shrunk(&run, &[PRODUCE])]));
     assert!(is_known(&accepted, &[LOST], &[PRODUCE]));
     assert!(is_known(&accepted, &[LOST], &[METADATA, PRODUCE]));
     assert!(!is_known(&accepted, &[LOST], &[FETCH]));
@@ -364,7 +381,7 @@ fn shrinking_tells_apart_the_bugs_that_had_one_signature() {
     ];
     let mut findings = findings_of(&runs);
     assert_eq!(only(&findings).runs, 3);
-    findings.add(&shrunk(&runs[0], &[PRODUCE]));
+    findings.add_triage(&shrunk(&runs[0], &[PRODUCE]));
     assert_eq!(names(&findings), [LOST.to_owned(), format!("{LOST}.2")]);
     let summary = findings
         .iter()
@@ -375,7 +392,7 @@ fn shrinking_tells_apart_the_bugs_that_had_one_signature() {
     );
     assert_eq!(accept(&findings).len(), 2);
     // The first shrinking had kept a fault by chance.
-    findings.add(&shrunk(&runs[2], &[]));
+    findings.add_triage(&shrunk(&runs[2], &[]));
     assert_eq!(only(&findings).runs, 3);
 }
 
@@ -384,8 +401,8 @@ fn a_frequent_bug_is_only_counted_after_its_first_runs() {
     let first = tiny_run(1, &[LOST], &[PRODUCE, FETCH]);
     let again = tiny_run(2, &[LOST], &[PRODUCE, METADATA]);
     let triage = shrunk(&first, &[PRODUCE]);
-    assert!(!findings_of([&first, &triage]).is_repetition(&again));
-    let findings = findings_of([&first, &triage, &again, &again]);
+    assert!(!findings_of(&log![first, triage]).is_repetition(&again));
+    let findings = findings_of(&log![first, triage, again, again]);
     assert!(findings.is_repetition(&again) && !findings.needs_evidence(&again));
     let other = tiny_run(3, &[LOST], &[FETCH]);
     assert!(!findings.is_repetition(&other) && findings.needs_evidence(&other));
@@ -397,25 +414,25 @@ fn a_violation_is_confirmed_by_a_repeat_or_by_an_independent_run() {
     let tiny = |number| tiny_run(number, &[LOST], &[PRODUCE]);
     let of_brokers = |number| generated_run(number, "", &["lost-write.log.leader-change"], &[]);
     let of_library = generated_run(1, "", &[LOST], &[]);
-    let overlapping = Record {
+    let overlapping = SoakRun {
         wall_ms: 59_500,
         ..tiny(60)
     };
-    let simulated = Record {
+    let simulated = SoakRun {
         is_simulated: true,
         ..of_brokers(1)
     };
     for (records, expected) in [
-        (vec![tiny(1), tiny(2)], Undecided),
-        (vec![tiny(1), shrunk(&tiny(1), &[])], Confirmed),
-        (vec![tiny(1), tiny(2), missed(&tiny(1))], Unconfirmed),
-        (vec![tiny(1), missed(&tiny(1)), tiny(60)], Confirmed),
-        (vec![tiny(1), missed(&tiny(1)), overlapping], Unconfirmed),
-        (vec![of_library.clone(), missed(&of_library)], Unconfirmed),
-        (vec![of_brokers(1), missed(&of_brokers(1))], Undecided),
-        (vec![of_brokers(1), of_brokers(2)], Confirmed),
-        (vec![simulated], Confirmed),
-        (vec![run(&[LOST])], Confirmed),
+        (log![tiny(1), tiny(2)], Undecided),
+        (log![tiny(1), shrunk(&tiny(1), &[])], Confirmed),
+        (log![tiny(1), tiny(2), missed(&tiny(1))], Unconfirmed),
+        (log![tiny(1), missed(&tiny(1)), tiny(60)], Confirmed),
+        (log![tiny(1), missed(&tiny(1)), overlapping], Unconfirmed),
+        (log![of_library, missed(&of_library)], Unconfirmed),
+        (log![of_brokers(1), missed(&of_brokers(1))], Undecided),
+        (log![of_brokers(1), of_brokers(2)], Confirmed),
+        (log![simulated], Confirmed),
+        (log![run(&[LOST])], Confirmed),
     ] {
         assert_eq!(
             only(&findings_of(&records)).standing(),
@@ -433,12 +450,16 @@ fn a_bug_of_the_track_record_is_one_finding_whichever_fault_triggers_it() {
             let mut run = tiny_run(number, &[BLOCKED], &[class]);
             if is_recognized {
                 let bug = "librdkafka #5511".to_owned();
-                run.recognized.insert(BLOCKED.to_owned(), bug);
+                run.recognized.insert(sig(BLOCKED), bug);
             }
             run
         };
         let (first, second) = (run(1, "Produce disconnect"), run(2, "Fetch disconnect"));
-        let findings = findings_of([&first, &shrunk(&first, &["Produce disconnect"]), &second]);
+        let findings = findings_of(&log![
+            first,
+            shrunk(&first, &["Produce disconnect"]),
+            second
+        ]);
         assert_eq!(findings.iter().count(), expected);
     }
 }
@@ -447,7 +468,7 @@ fn a_bug_of_the_track_record_is_one_finding_whichever_fault_triggers_it() {
 fn a_stall_fails_the_soak_only_if_a_library_repeats_it_on_a_healthy_broker() {
     use Standing::{Confirmed, NoViolation};
     const STALL: &str = "stalled-consumers.group.unclassified.sarama";
-    let stalled = |run: Record| Record {
+    let stalled = |run: SoakRun| SoakRun {
         summary: Ending::Unknown.summary(),
         ..run
     };
@@ -458,13 +479,13 @@ fn a_stall_fails_the_soak_only_if_a_library_repeats_it_on_a_healthy_broker() {
     let failed = (Confirmed, Outcome::Forbidden(Effect::Outage));
     let open = (NoViolation, Outcome::Inconclusive);
     for (records, expected) in [
-        (vec![tiny(1), shrunk(&tiny(1), &[FETCH])], failed),
-        (vec![tiny(1)], open),
+        (log![tiny(1), shrunk(&tiny(1), &[FETCH])], failed),
+        (log![tiny(1)], open),
         // A starved machine stalls other scenarios as easily as the same one.
-        (vec![tiny(1), missed(&tiny(1)), tiny(60)], open),
-        (vec![long.clone(), shrunk(&long, &[])], open),
-        (vec![of_broker.clone(), shrunk(&of_broker, &[])], open),
-        (vec![faultless.clone(), shrunk(&faultless, &[])], open),
+        (log![tiny(1), missed(&tiny(1)), tiny(60)], open),
+        (log![long, shrunk(&long, &[])], open),
+        (log![of_broker, shrunk(&of_broker, &[])], open),
+        (log![faultless, shrunk(&faultless, &[])], open),
     ] {
         let findings = findings_of(&records);
         let finding = only(&findings);
@@ -472,7 +493,7 @@ fn a_stall_fails_the_soak_only_if_a_library_repeats_it_on_a_healthy_broker() {
         assert_eq!(found, expected, "{records:?}");
     }
 
-    let accepted = accept(&findings_of([&tiny(1), &shrunk(&tiny(1), &[FETCH])]));
+    let accepted = accept(&findings_of(&log![tiny(1), shrunk(&tiny(1), &[FETCH])]));
     let mut next_night = tiny(2);
     next_night.apply_known(&accepting(&accepted));
     let findings = findings_of([&next_night]);
@@ -485,7 +506,7 @@ fn a_tiny_run_that_does_not_repeat_cannot_excuse_the_same_violation_on_a_cluster
     let long = generated_run(1, "", &signatures, &[]);
     let tiny = tiny_run(2, &signatures, &[PRODUCE]);
     for [first, second] in [[&long, &tiny], [&tiny, &long]] {
-        let findings = findings_of([first, second, &missed(&tiny)]);
+        let findings = findings_of(&log![first, second, missed(&tiny)]);
         assert_eq!(only(&findings).standing(), Standing::Confirmed);
     }
 }
@@ -565,8 +586,8 @@ fn a_finding_of_the_cluster_absorbs_its_side_effects_but_not_a_bug_of_the_librar
 #[test]
 fn a_known_bug_hides_neither_its_signature_nor_its_side_effect_in_another_version() {
     let all = ["torn-transaction.txn.late-end-txn", "G1a.txn.late-end-txn"];
-    let recognized = all.map(|signature| (signature.to_owned(), "KAFKA-17754".to_owned()));
-    let affected = Record {
+    let recognized = all.map(|signature| (sig(signature), "KAFKA-17754".to_owned()));
+    let affected = SoakRun {
         system: "Apache Kafka 3.9.2".to_owned(),
         recognized: recognized.into(),
         ..run(&all)
@@ -584,7 +605,7 @@ fn a_known_bug_hides_neither_its_signature_nor_its_side_effect_in_another_versio
 fn a_finding_summarizes_its_replays() {
     use crate::evidence::{Replay, ReplayResult, ReplayTarget};
     let mut findings = FindingGroups::default();
-    findings.add(&run(&["duplicate.log.new-epoch.sarama"]));
+    findings.add_run(&run(&["duplicate.log.new-epoch.sarama"]));
     let finding = &mut only(&findings).clone();
     assert_eq!(finding.replays_note(), "");
     finding.triage = Some(Triage {
@@ -611,7 +632,7 @@ fn only_a_permitted_loss_on_several_nodes_is_by_design() {
         (Ending::Unknown, SeveralNodesLostData, false),
     ] {
         let mut findings = FindingGroups::default();
-        findings.add(&Record {
+        findings.add_run(&SoakRun {
             summary: ending.summary(),
             situations: [situation].into(),
             ..run(&["any.log.power-loss"])
@@ -632,7 +653,7 @@ fn a_permitted_loss_has_the_fixes_of_all_its_runs_and_counts_those_that_stalled(
         (Ending::Unknown, EligibleLeaderReplicas),
         (Ending::PermittedLoss, Flush),
     ] {
-        findings.add(&Record {
+        findings.add_run(&SoakRun {
             summary: ending.summary(),
             permitted_loss: Some(loss(PowerLoss, &[setting])),
             ..run(&["permitted-loss-one-node.log.power-loss"])
@@ -654,7 +675,7 @@ fn a_finding_of_a_run_with_an_upgrade_names_both_versions() {
         ("4.4.0", "Kafka 3.9.2, with an upgrade to 4.4.0."),
     ] {
         let mut findings = FindingGroups::default();
-        findings.add(&Record {
+        findings.add_run(&SoakRun {
             evidence: Some(Evidence {
                 system: "Kafka 3.9.2".to_owned(),
                 upgrade_version: upgrade.to_owned(),

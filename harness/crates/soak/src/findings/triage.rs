@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 use plimsoll_checkers::Property;
 use plimsoll_console::progress::Activity;
 use plimsoll_nemesis::schedule::script::Step;
-use plimsoll_report::RunSummary;
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
 use plimsoll_spec::system_before_upgrade;
@@ -16,13 +15,14 @@ use plimsoll_spec::system_before_upgrade;
 use super::FindingGroup;
 use super::minimize::{Attempt, CandidateRuns, Effort};
 use super::replay::replay;
-use super::signature::{anomaly, is_same_bug};
 use crate::evidence::{Hit, Replay, Triage};
 use crate::install::Installer;
 use crate::plan::{Plan, ScenarioPart};
-use crate::record::{Record, ViolationSteps};
+use crate::record::TriageRecord;
 use crate::retention::{self, RUNNING, SCENARIOS};
 use crate::runner::Runner;
+use crate::signature::Signature;
+use crate::soak_run::{SoakRun, ViolationSteps};
 use plimsoll_driver::millis;
 use plimsoll_shrink::cut_after;
 
@@ -72,14 +72,13 @@ impl FindingGroup {
             settings.set(system);
         }
         Some(Triage {
-            signature: self.signature.clone(),
             steps: self.steps_until_violation()?,
             settings,
             first_seed: self.first.seed,
             seed: self.first.seed,
             original_steps: steps.len(),
             is_tiny: plan.is_tiny,
-            ..Triage::default()
+            ..Triage::new(self.signature)
         })
     }
 }
@@ -102,7 +101,7 @@ pub struct TriageJob<'a> {
     run: u64,
     has_soak_failed: bool,
     /// The first new violation among this job's runs, unless the soak had already failed.
-    violation: OnceLock<Box<Record>>,
+    violation: OnceLock<Box<SoakRun>>,
 }
 
 impl<'a> TriageJob<'a> {
@@ -135,7 +134,7 @@ impl<'a> TriageJob<'a> {
         self.plan.is_tiny
     }
 
-    pub(super) fn signature(&self) -> &str {
+    pub(super) fn signature(&self) -> &Signature {
         &self.earlier.signature
     }
 
@@ -162,11 +161,12 @@ impl<'a> TriageJob<'a> {
     }
 
     /// Returns a run that the soak must count, because it would otherwise pass despite a violation.
-    pub fn into_violation(self) -> Option<Record> {
+    pub fn into_violation(self) -> Option<SoakRun> {
         self.violation.into_inner().map(|record| *record)
     }
 
-    pub fn execute(&self, runner: &Runner<'_>) -> Record {
+    /// Repeats or shrinks the finding. The strategy fills in the place of the result in the soak.
+    pub fn execute(&self, runner: &Runner<'_>) -> TriageRecord {
         let verb = match self.stage {
             TriageStage::Examine => "repeating",
             TriageStage::Shrink => "shrinking",
@@ -178,14 +178,12 @@ impl<'a> TriageJob<'a> {
         // What was achieved before an error is kept.
         let error = self.improve(&mut triage, runner).err();
         retention::remove(&self.scratch_dir(runner));
-        Record {
-            triage: Some(self.conclude(triage)),
-            summary: RunSummary {
-                reason: error.map(|error| format!("{error:#}")),
-                ..RunSummary::default()
-            },
+        TriageRecord {
+            nth: 0,
+            reason: error.map(|error| format!("{error:#}")),
             wall_ms: millis(start.elapsed().saturating_sub(self.install_time())),
-            ..Record::default()
+            at_ms: 0,
+            triage: self.conclude(triage),
         }
     }
 
@@ -231,15 +229,15 @@ impl JobRuns<'_> {
     /// nor the job's own.
     fn keep_violation(
         &self,
-        mut record: Record,
+        mut record: SoakRun,
         candidate: &Triage,
         seed: u64,
         scratch: &Path,
     ) -> anyhow::Result<()> {
         let Self { job, runner } = *self;
         record.apply_known(&runner.dir.manifest);
-        let is_other = |signature: &String| {
-            !record.known.contains_key(signature) && !is_same_bug(signature, job.signature())
+        let is_other = |signature: &Signature| {
+            !record.known.contains_key(signature) && !signature.is_same_bug(job.signature())
         };
         let is_new = record.has_new_violation() && record.bugs().into_iter().any(is_other);
         if !is_new || job.has_soak_failed || job.violation.get().is_some() {
@@ -261,7 +259,7 @@ impl JobRuns<'_> {
                 .collect(),
             steps: candidate.steps.clone(),
         }];
-        let violation = Record {
+        let violation = SoakRun {
             run: job.run,
             configuration: plan.profile.clone(),
             is_tiny: plan.is_tiny,
@@ -302,15 +300,15 @@ impl CandidateRuns for JobRuns<'_> {
         std::fs::write(&file, candidate.scenario_file())?;
         let overrides = job.given().with(Setting::Scenario(file));
         // A run in memory does not have the signatures of a stall.
-        let is_about_stall = anomaly(signature).has(Property::NoRecovery);
+        let is_about_stall = signature.anomaly.has(Property::NoRecovery);
         let record = match runner.simulate(&overrides, seed) {
             Some(record) if record.is_conclusive() || !is_about_stall => record,
             _ => runner.run(&overrides, seed, &scratch),
         };
         let mut signatures = record.signatures.iter();
-        let attempt = match signatures.find(|found| is_same_bug(found, signature)) {
+        let attempt = match signatures.find(|found| found.is_same_bug(signature)) {
             Some(found) => Attempt::Hit(Hit {
-                signature: found.clone(),
+                signature: *found,
                 faults: record.injected.clone(),
             }),
             None if record.is_conclusive() => Attempt::Miss,
@@ -356,9 +354,14 @@ mod tests {
 
     use super::TriageStage::{Examine, Shrink};
     use super::*;
+    use crate::signature::tests::sig;
+
+    fn signature_of(anomaly: &str) -> Signature {
+        sig(&format!("{anomaly}.log.unclassified"))
+    }
 
     /// Returns a finding of a run that violated `early` before its only fault, and `late` after it.
-    fn finding(signature: &str) -> FindingGroup {
+    fn finding(anomaly: &str) -> FindingGroup {
         let text =
             "title = 't'\nsteps = [{sleep='9s'}, {inject='kill'}, {heal='all'}, {wait='writes'}]";
         let plan = Plan {
@@ -372,14 +375,14 @@ mod tests {
         };
         let steps = [("early", Some(0)), ("late", Some(3))].map(|(name, step)| {
             let (suspect, proven) = (step, step);
-            (name.to_owned(), ViolationSteps { suspect, proven })
+            (signature_of(name), ViolationSteps { suspect, proven })
         });
-        let first = Record {
+        let first = SoakRun {
             plan: Some(plan),
             violation_steps: steps.into(),
-            ..Record::default()
+            ..SoakRun::default()
         };
-        FindingGroup::of_run(&signature.to_owned(), &first.into())
+        FindingGroup::of_run(&signature_of(anomaly), &first.into())
     }
 
     #[test]

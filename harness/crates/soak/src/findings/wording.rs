@@ -11,9 +11,9 @@ use plimsoll_nemesis::lab::UNPINNED_NETNS;
 use plimsoll_report::document::{Cell, Table};
 use plimsoll_report::row;
 
-use super::signature::is_same_bug;
 use crate::client_log::first_words;
 use crate::evidence::ReplayResult;
+use crate::signature::{Signature, signature_list};
 
 /// A batch with more records is abbreviated.
 const VALUES_MAX: usize = 8;
@@ -21,16 +21,16 @@ const VALUES_MAX: usize = 8;
 const RESULT_CHARS_MAX: usize = 300;
 
 /// Returns the signatures of a replay that missed, which are among the finding's `own`.
-fn recurred<'a>(result: &'a ReplayResult, own: &BTreeSet<String>) -> Vec<&'a String> {
+fn recurred<'a>(result: &'a ReplayResult, own: &BTreeSet<Signature>) -> Vec<&'a Signature> {
     let ReplayResult::Missed { others, .. } = result else {
         return Vec::new();
     };
-    let is_own = |other: &&String| own.iter().any(|signature| is_same_bug(signature, other));
+    let is_own = |other: &&Signature| own.iter().any(|signature| signature.is_same_bug(other));
     others.iter().filter(is_own).collect()
 }
 
 /// Like [`replay`], but in a few words.
-pub fn replay_briefly(result: &ReplayResult, own: &BTreeSet<String>) -> String {
+pub fn replay_briefly(result: &ReplayResult, own: &BTreeSet<Signature>) -> String {
     if !recurred(result, own).is_empty() {
         return "its other signatures recurred".to_owned();
     }
@@ -44,8 +44,8 @@ pub fn replay_briefly(result: &ReplayResult, own: &BTreeSet<String>) -> String {
 }
 
 /// Describes the replay of a finding whose runs had the signatures `own`.
-pub fn replay(result: &ReplayResult, own: &BTreeSet<String>) -> String {
-    let signatures = join(recurred(result, own), ", ");
+pub fn replay(result: &ReplayResult, own: &BTreeSet<Signature>) -> String {
+    let signatures = signature_list(recurred(result, own), ", ");
     match result {
         ReplayResult::Missed { runs, .. } if !signatures.is_empty() => format!(
             "its other signatures recurred ({signatures}), though not this one, in {}",
@@ -58,7 +58,7 @@ pub fn replay(result: &ReplayResult, own: &BTreeSet<String>) -> String {
             counted(*runs, "run"),
             text_if(
                 !others.is_empty(),
-                format!(", which had {}", others.join(", "))
+                format!(", which had {}", signature_list(others, ", "))
             )
         ),
         ReplayResult::NotTried(reason) => format!("not tried, because {reason}"),
@@ -238,7 +238,9 @@ fn a_client_is_described_without_the_terms_of_the_lab() {
 #[cfg(test)]
 #[test]
 fn a_replay_with_other_signatures_of_the_finding_does_not_read_as_a_fix() {
-    let own = BTreeSet::from(["position-skip.group.stale-seek.sarama".to_owned()]);
+    use crate::signature::tests::sig;
+
+    let own = BTreeSet::from([sig("position-skip.group.stale-seek.sarama")]);
     for (other, opening) in [
         (
             "position-skip.group.stale-seek.sarama",
@@ -248,7 +250,7 @@ fn a_replay_with_other_signatures_of_the_finding_does_not_read_as_a_fix() {
     ] {
         let result = ReplayResult::Missed {
             runs: 1,
-            others: vec![other.to_owned()],
+            others: vec![sig(other)],
         };
         let text = replay(&result, &own);
         assert!(text.starts_with(opening) && text.contains(other), "{text}");

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use crate::combination::{ApiFault, Combination};
 use crate::plan::{FIRST, Plan};
-use crate::record::Record;
+use crate::soak_run::SoakRun;
 
 /// The file in the results directory that carries the corpus from one soak to the next.
 pub(crate) const CORPUS_FILE: &str = "corpus.json";
@@ -156,7 +156,7 @@ impl SearchState {
     }
 
     /// Returns whether the plan of `record` belongs in the corpus. A tiny one is never mutated.
-    pub(crate) fn extends_corpus(&self, record: &Record) -> bool {
+    pub(crate) fn extends_corpus(&self, record: &SoakRun) -> bool {
         let is_long = record.plan.as_ref().is_some_and(|plan| !plan.is_tiny);
         is_long && record.is_conclusive() && self.is_new(&record.situations)
     }
@@ -190,7 +190,7 @@ impl SearchState {
             .map(|entry| &entry.plan)
     }
 
-    pub(crate) fn learn(&mut self, record: &Record) {
+    pub(crate) fn learn(&mut self, record: &SoakRun) {
         if record.is_refused() {
             self.return_turn(&record.configuration);
             return self.blame(record, BLAME_MAX);
@@ -255,7 +255,7 @@ impl SearchState {
     }
 
     /// Blames the features that caused the error, or else divides `blame` among all that never worked.
-    fn blame(&mut self, record: &Record, blame: u32) {
+    fn blame(&mut self, record: &SoakRun, blame: u32) {
         let unproven = record
             .needs
             .iter()
@@ -294,7 +294,7 @@ impl SearchState {
         }
     }
 
-    fn add_blame(&mut self, need: &str, blame: u32, record: &Record) {
+    fn add_blame(&mut self, need: &str, blame: u32, record: &SoakRun) {
         let suspicion = self.suspects.entry(need.to_owned()).or_default();
         suspicion.blame += blame;
         record.problem().clone_into(&mut suspicion.last_error);

@@ -12,8 +12,8 @@ use super::builder::{Kinds, StepTemplate};
 use super::failure::{A, Failure};
 use super::*;
 use crate::combination::request_fault;
-use crate::record::Record;
-use crate::record::tests::Ending;
+use crate::soak_run::SoakRun;
+use crate::soak_run::tests::Ending;
 
 /// Returns a generator that has not asked its library what it supports.
 fn generator(given: &str, library: Option<Ready>, shard: Shard) -> Generator {
@@ -52,13 +52,13 @@ fn profiles(plans: &[Plan]) -> String {
     .join(",")
 }
 
-fn record(ending: Ending, plan: &Plan, situations: &[Situation]) -> Record {
-    Record {
+fn record(ending: Ending, plan: &Plan, situations: &[Situation]) -> SoakRun {
+    SoakRun {
         summary: ending.summary(),
         needs: plan.needs(),
         plan: Some(plan.clone()),
         situations: situations.iter().copied().collect(),
-        ..Record::default()
+        ..SoakRun::default()
     }
 }
 
@@ -306,11 +306,11 @@ fn a_slow_profile_gets_fewer_runs_only_if_the_subject_is_a_library() {
     let count = |given, wall_ms| {
         let mut state = SearchState::default();
         for (profile, wall_ms) in [("replication", 1000), ("producer", wall_ms)] {
-            state.learn(&Record {
+            state.learn(&SoakRun {
                 configuration: profile.to_owned(),
                 summary: Ending::Valid.summary(),
                 wall_ms,
-                ..Record::default()
+                ..SoakRun::default()
             });
         }
         let plans = plans(given, &state);
@@ -331,7 +331,7 @@ fn a_refused_fault_is_not_tried_again() {
     let mut state = SearchState::default();
     let all = plans("simulate", &state);
     let plan = all.iter().find(|plan| plan.profile == "power").unwrap();
-    state.learn(&Record {
+    state.learn(&SoakRun {
         culprits: vec!["power".into()],
         ..record(Ending::Refused, plan, &[])
     });
@@ -352,11 +352,11 @@ fn one_run_ends_every_kind_that_its_error_names() {
         (Ending::Unknown, &["wipe"]),
     ] {
         let mut state = SearchState::default();
-        state.learn(&Record {
+        state.learn(&SoakRun {
             summary: ending.summary(),
             needs: ["kill", culprits[0]].map(String::from).into(),
             culprits: culprits.iter().map(ToString::to_string).collect(),
-            ..Record::default()
+            ..SoakRun::default()
         });
         let refused = Vec::from_iter(state.refusals().map(|(need, _)| need));
         assert_eq!(refused, culprits);
@@ -382,10 +382,10 @@ fn a_store_gets_each_of_its_workloads_and_no_setting_that_it_lacks() {
 #[test]
 fn a_refused_operation_does_not_end_the_others() {
     let mut state = SearchState::default();
-    state.learn(&Record {
+    state.learn(&SoakRun {
         summary: Ending::Refused.summary(),
         needs: ["reassign".to_owned()].into(),
-        ..Record::default()
+        ..SoakRun::default()
     });
     assert!(state.is_refused("reassign"));
     let mut subject = Subject::new(&"system=kafka".parse().unwrap()).unwrap();
@@ -405,10 +405,10 @@ fn a_refused_operation_does_not_end_the_others() {
 
 #[test]
 fn a_refusal_without_culprits_is_shared_whatever_its_message() {
-    let refusal = Record {
+    let refusal = SoakRun {
         summary: Ending::Refused.because("cannot inject power"),
         needs: vec!["power".into(), "rate=100".into()],
-        ..Record::default()
+        ..SoakRun::default()
     };
 
     let line = serde_json::to_string(&refusal).unwrap();
@@ -464,11 +464,11 @@ fn a_feature_that_the_library_lacks_is_never_drawn() {
 fn one_refusal_ends_the_client_setting_that_it_names_and_no_other() {
     let needs = ["client-config=linger.ms=5", "client-config=client.rack=r2"];
     let mut state = SearchState::default();
-    state.learn(&Record {
+    state.learn(&SoakRun {
         summary: Ending::Refused.summary(),
         needs: needs.map(String::from).into(),
         culprits: vec!["client-config=linger.ms".into()],
-        ..Record::default()
+        ..SoakRun::default()
     });
     let refused = Vec::from_iter(state.refusals().map(|(need, _)| need));
     assert_eq!(refused, needs[..1]);
@@ -483,7 +483,7 @@ fn a_refused_setting_ends_the_profiles_that_need_it() {
     ] {
         let mut state = SearchState::default();
         let plan = all.iter().find(|plan| plan.profile == profile).unwrap();
-        state.learn(&Record {
+        state.learn(&SoakRun {
             culprits: vec![option.into()],
             ..record(Ending::Refused, plan, &[])
         });
@@ -583,10 +583,10 @@ fn a_stored_plan_is_the_same_scenario() {
 fn a_log_with_an_unknown_fault_can_be_read() {
     let read = |fields: &str| {
         let step: toml::Value = format!("{{ {fields} }}").parse().unwrap();
-        let mut line = serde_json::json!(Record::default());
+        let mut line = serde_json::json!(SoakRun::default());
         let part = serde_json::json!({"label": "a", "needs": [], "steps": [step]});
         line["plan"] = serde_json::json!({"profile": "t", "settings": [], "parts": [part]});
-        serde_json::from_value::<Record>(line).unwrap().plan
+        serde_json::from_value::<SoakRun>(line).unwrap().plan
     };
     let step = r#"inject = "power", target = "A", optional = true"#;
     assert!(read(step).unwrap().to_toml().contains(step));

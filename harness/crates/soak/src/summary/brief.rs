@@ -4,13 +4,14 @@ use plimsoll_console::numbers::counted;
 use plimsoll_console::text::{join, text_if};
 use plimsoll_report::document::{Block, Item};
 use plimsoll_report::{Effect, Outcome};
+use plimsoll_track_record::Bug;
 
 use super::search;
 use crate::evidence::Known;
 use crate::findings::{FindingGroup, Standing};
 use crate::ledger::Ledger;
 use crate::manifest::SoakManifest;
-use crate::record::Record;
+use crate::soak_run::SoakRun;
 
 /// The most findings that have a line.
 const LISTED_MAX: usize = 6;
@@ -42,7 +43,7 @@ fn finding_line(finding: &FindingGroup) -> String {
     let title = finding.title();
     let label = match (finding.known(), finding.standing()) {
         (Some(Known::TrackRecord(name)), _) => {
-            let link = finding.known_bug().map_or("", |bug| bug.link);
+            let link = finding.known_bug().and_then(Bug::link).unwrap_or_default();
             return join([&format!("Known, in {runs}: {name}."), link], " ");
         }
         (Some(Known::Accepted(_)), _) => "Accepted".to_owned(),
@@ -58,7 +59,7 @@ fn finding_line(finding: &FindingGroup) -> String {
     format!("{label}, in {runs}: {title}.")
 }
 
-fn run_line(run: &Record) -> String {
+fn run_line(run: &SoakRun) -> String {
     let reason = join([&run.result.to_string(), run.main_reason()], ": ");
     format!("Run {}, {reason}", run.nth)
 }

@@ -17,8 +17,8 @@ use super::{Summary, requests, search, trend};
 use crate::conclusion::Phase;
 use crate::ledger::{CanaryTally, ConfigurationTally, Ledger};
 use crate::manifest::{SoakManifest, Source};
-use crate::record::Record;
 use crate::series::Series;
+use crate::soak_run::SoakRun;
 use plimsoll_driver::{LOG_FILE, Medium, resume_command};
 
 /// The number of runs of one kind that a page lists.
@@ -272,7 +272,7 @@ fn canaries(canaries: &[CanaryTally]) -> Vec<Block> {
 }
 
 /// Lists the last `limit` runs, newest first.
-fn recent_runs(records: &VecDeque<Record>, limit: usize) -> Vec<Block> {
+fn recent_runs(records: &VecDeque<SoakRun>, limit: usize) -> Vec<Block> {
     let mut blocks = Vec::new();
     for record in records.iter().rev().take(limit) {
         let outcome = record.result;
@@ -302,16 +302,16 @@ mod tests {
 
     use super::*;
     use crate::manifest::tests::manifest;
-    use crate::record::tests::Ending;
-    use crate::record::tests::{ended, passed};
+    use crate::soak_run::tests::Ending;
+    use crate::soak_run::tests::{ended, passed};
     use crate::suite::Suite;
     use plimsoll_driver::Shard;
 
-    fn summarize(records: &[Record]) -> String {
+    fn summarize(records: &[SoakRun]) -> String {
         let text = "[[soak.run]]\nname='a|b'\n[[soak.run]]\nname='c'\n[[soak.canary]]\nbug='ignores-deposition'\n\
                     anomalies='two-leaders'\n";
         let mut ledger = Ledger::new(&Suite::parse("mine", text).expect("valid"), Shard::WHOLE);
-        records.iter().for_each(|record| ledger.add(record));
+        records.iter().for_each(|record| ledger.add_run(record));
         let summary = Summary {
             title: "",
             manifest: &manifest(),
@@ -328,7 +328,7 @@ mod tests {
 
     #[test]
     fn lists_configurations_and_resource_usage() {
-        let lossy = Record {
+        let lossy = SoakRun {
             summary: Ending::PermittedLoss.with(|totals| totals.lost_acked = Some(9)),
             ..ended(Ending::PermittedLoss, 1, "a|b")
         };
@@ -362,7 +362,7 @@ mod tests {
 
     #[test]
     fn lists_a_violation_with_its_finding_directory_and_command() {
-        let violation = Record {
+        let violation = SoakRun {
             summary: Ending::Invalid.because("lost-write: value 5 | gone\nfor good"),
             dir: Some("kept/000001-c-101".to_owned()),
             ..ended(Ending::Invalid, 1, "c")

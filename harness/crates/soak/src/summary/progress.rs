@@ -7,12 +7,13 @@ use plimsoll_console::text::{join, sentence, text_if};
 use plimsoll_report::Outcome;
 
 use super::headline::headline;
-use crate::batch::unbatch;
+
 use crate::conclusion::Phase;
 use crate::evidence::{HitRate, Triage};
 use crate::ledger::Ledger;
 use crate::manifest::SoakManifest;
 use crate::record::{CanaryRun, Record};
+use crate::soak_run::SoakRun;
 use plimsoll_driver::progress::{LogSummary, extrapolate};
 
 /// Aligns a line with the text after a run's number.
@@ -26,9 +27,7 @@ pub fn summarize_log(manifest: &SoakManifest, lines: &[Record]) -> anyhow::Resul
     let mut ledger = Ledger::new(&manifest.to_suite()?, manifest.header.shard);
     let mut runs = Vec::new();
     for line in lines {
-        for record in unbatch(line.clone()) {
-            ledger.add(&record);
-        }
+        ledger.add(line);
         runs.push(progress_line(&ledger, line));
     }
     let phase = if manifest.header.finished {
@@ -72,16 +71,24 @@ pub fn status(
 
 /// Describes `record`, which is the last one in `ledger`.
 pub fn progress_line(ledger: &Ledger, record: &Record) -> String {
-    if let Some(triage) = &record.triage {
-        // The start of the triage has named the finding in words.
-        let result = triage_result(triage, record.problem());
-        return indented(&format!("{}: {result}", triage.signature));
+    match record {
+        Record::Run(run) => run_line(ledger, run, None),
+        Record::Canary(line) => run_line(ledger, &line.run, Some(&line.canary)),
+        Record::Batch(line) => run_line(ledger, &line.sum, None),
+        Record::Triage(line) => {
+            // The start of the triage has named the finding in words.
+            let result = triage_result(&line.triage, line.reason.as_deref());
+            indented(&format!("{}: {result}", line.triage.signature))
+        }
     }
+}
+
+fn run_line(ledger: &Ledger, record: &SoakRun, canary: Option<&CanaryRun>) -> String {
     let findings = ledger.findings.of(record).into_iter();
     let findings =
         findings.map(|finding| format!("Finding: {}\n{}", finding.title(), finding.name));
     let finding = join(findings, "\n");
-    let outcome = match &record.canary {
+    let outcome = match canary {
         Some(canary) if !record.is_cut_short() => canary_outcome(record, canary),
         _ => run_outcome(record),
     };
@@ -94,7 +101,7 @@ pub fn progress_line(ledger: &Ledger, record: &Record) -> String {
         text_if(ledger.violations_count > 0, total),
         text_if(ledger.missed_canary(), ", canary missed"),
     );
-    let is_caught = record.canary.as_ref().is_some_and(|canary| canary.caught);
+    let is_caught = canary.is_some_and(|canary| canary.caught);
     let is_expected = is_caught || record.is_valid() || record.is_known;
     // Only the first run of a finding keeps its evidence.
     let is_first = record.evidence.is_some();
@@ -109,9 +116,9 @@ fn indented(text: &str) -> String {
     join(text.lines().map(|line| format!("{INDENT}{line}")), "\n")
 }
 
-/// Says what repeating and shrinking a finding achieved. `error` is empty unless it ended that early.
-fn triage_result(triage: &Triage, error: &str) -> String {
-    if !error.is_empty() {
+/// Says what repeating and shrinking a finding achieved. `error` is present if it ended that early.
+fn triage_result(triage: &Triage, error: Option<&str>) -> String {
+    if let Some(error) = error {
         return format!("It could not be repeated to the end: {error}");
     }
     let steps = counted(triage.original_steps as u64, "step");
@@ -133,7 +140,7 @@ fn triage_result(triage: &Triage, error: &str) -> String {
     sentence(&(size + &repeats))
 }
 
-fn canary_outcome(record: &Record, canary: &CanaryRun) -> String {
+fn canary_outcome(record: &SoakRun, canary: &CanaryRun) -> String {
     let result = if canary.caught {
         "caught"
     } else if record.has_verdict() {
@@ -147,7 +154,7 @@ fn canary_outcome(record: &Record, canary: &CanaryRun) -> String {
     )
 }
 
-fn run_outcome(record: &Record) -> String {
+fn run_outcome(record: &SoakRun) -> String {
     let name = &record.configuration;
     let outcome = match record.result {
         Outcome::NotApplicable => format!("{name}: not run, because its scenario is not supported"),

@@ -165,9 +165,9 @@ mod tests {
 
     use super::*;
     use crate::combination::RequestFaults;
-    use crate::record::Record;
-    use crate::record::tests::Ending;
-    use crate::record::tests::ended;
+    use crate::soak_run::SoakRun;
+    use crate::soak_run::tests::Ending;
+    use crate::soak_run::tests::ended;
 
     /// Returns the coverage of one eager group whose Metadata met one error, and missed another.
     fn coverage(ending: Ending) -> Coverage {
@@ -177,7 +177,7 @@ mod tests {
             phase: ClientPhase::Start,
         };
         let mut coverage = Coverage::default();
-        coverage.add(&Record {
+        coverage.add(&SoakRun {
             workload: "group".to_owned(),
             rebalance: Some(RebalanceProtocol::Eager),
             request_faults: RequestFaults {

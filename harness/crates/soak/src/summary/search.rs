@@ -16,6 +16,7 @@ use crate::evidence::Triage;
 use crate::findings::FindingGroup;
 use crate::ledger::{Ledger, SearchTime};
 use crate::manifest::SoakManifest;
+use crate::signature::signature_list;
 use crate::trend::{Change, Trend};
 use plimsoll_driver::Medium;
 
@@ -45,7 +46,7 @@ pub(crate) fn findings(
     let shows_fixes = findings.len() > 1;
     for finding in findings {
         let others = finding.identity.signatures.iter();
-        let others = join(others.filter(|other| **other != finding.signature), ", ");
+        let others = signature_list(others.filter(|other| **other != finding.signature), ", ");
         let others = text_if(!others.is_empty(), format!(" (its runs also had {others})"));
         let fix = finding.fix_in(manifest);
         blocks.extend([
@@ -250,7 +251,7 @@ pub(crate) fn findings_json(ledger: &Ledger) -> Value {
             "cause": finding.cause(),
             "fix": finding.fix(),
             "message": finding.sentence(),
-            "known_bug": finding.known_bug().map(|bug| bug.name),
+            "known_bug": finding.known_bug().map(|bug| bug.name()),
             "replays": finding.triage.as_ref().map(|triage| &triage.replays),
             "runs": finding.runs,
             "first_at_ms": finding.first_seen_ms,

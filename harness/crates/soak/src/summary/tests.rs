@@ -12,7 +12,7 @@ use plimsoll_spec::options::Format;
 
 use super::headline::headline;
 use super::{Summary, progress_line, status};
-use crate::batch::{Batches, unbatch};
+use crate::batch::Batches;
 use crate::conclusion::Phase;
 use crate::evidence::{Known, Triage};
 use crate::findings::tests::{missed, shrunk, tiny_run};
@@ -21,8 +21,11 @@ use crate::losses::tests::loss;
 use crate::manifest::tests::manifest;
 use crate::manifest::{SoakManifest, Source};
 use crate::record::Record;
-use crate::record::tests::Ending;
-use crate::record::tests::{ended, passed};
+use crate::record::tests::triage_line;
+use crate::signature::tests::sig;
+use crate::soak_run::SoakRun;
+use crate::soak_run::tests::Ending;
+use crate::soak_run::tests::{ended, passed};
 use crate::suite::Suite;
 use crate::trend::tests::{ledger as ledger_with, night};
 use plimsoll_driver::{Medium, Shard};
@@ -56,7 +59,7 @@ fn the_headline_says_how_many_profiles_ran() {
     let suite = Suite::of_one_configuration("", "generated", Default::default());
     let (mut ledger, mut manifest) = (Ledger::new(&suite, Shard::WHOLE), manifest());
     manifest.profiles = ["replication", "power", "disk"].map(String::from).into();
-    ledger.add(&Record {
+    ledger.add_run(&SoakRun {
         part_labels: vec!["walk".to_owned()],
         ..passed(0, "power")
     });
@@ -74,7 +77,7 @@ fn the_headline_says_how_many_profiles_ran() {
 
 #[test]
 fn the_headline_names_a_stall_only_if_no_violation_is_confirmed() {
-    let stall = Record {
+    let stall = SoakRun {
         summary: Ending::Unknown.summary(),
         ..tiny_run(1, &["stalled-consumers.group.unclassified.sarama"], &[])
     };
@@ -82,9 +85,10 @@ fn the_headline_names_a_stall_only_if_no_violation_is_confirmed() {
     for (triage, names_stall) in [(missed(&loss), true), (shrunk(&loss, &[]), false)] {
         let suite = Suite::of_one_configuration("", "generated", Default::default());
         let mut ledger = Ledger::new(&suite, Shard::WHOLE);
-        for record in [&stall, &shrunk(&stall, &[]), &loss, &triage] {
-            ledger.add(record);
-        }
+        ledger.add_run(&stall);
+        ledger.add_triage(&shrunk(&stall, &[]));
+        ledger.add_run(&loss);
+        ledger.add_triage(&triage);
         let title = headline(&ledger, &manifest(), Phase::Finished).title();
         assert_eq!(title.contains("A client stalled"), names_stall, "{title}");
     }
@@ -95,7 +99,7 @@ fn the_system_is_worded_like_that_of_a_run() {
     let suite = Suite::of_one_configuration("", "a", Default::default());
     let (mut ledger, mut manifest) = (Ledger::new(&suite, Shard::WHOLE), manifest());
     manifest.options = "client=sarama bug=truncate-to-hw acks=all".parse().unwrap();
-    ledger.add(&Record {
+    ledger.add_run(&SoakRun {
         system: "built-in broker 0.1.0".to_owned(),
         library: Some("sarama 1.45".to_owned()),
         ..passed(0, "a")
@@ -113,17 +117,14 @@ fn the_system_is_worded_like_that_of_a_run() {
 fn a_triage_takes_no_run_number() {
     let suite = Suite::of_one_configuration("", "a", Default::default());
     let mut ledger = Ledger::new(&suite, Shard::WHOLE);
-    let triage = Record {
-        triage: Some(Triage {
-            signature: LOST.to_owned(),
-            ..Triage::default()
-        }),
-        ..Record::default()
-    };
+    let triage = Record::from(triage_line(Triage {
+        signature: sig(LOST),
+        ..Triage::default()
+    }));
     for (record, opening) in [
-        (passed(0, "a"), "1 "),
+        (passed(0, "a").into(), "1 "),
         (triage, LOST),
-        (passed(1, "a"), "2 "),
+        (passed(1, "a").into(), "2 "),
     ] {
         ledger.add(&record);
         let line = progress_line(&ledger, &record);
@@ -136,8 +137,8 @@ fn the_headline_names_a_configuration_whose_only_run_was_inconclusive() {
     let text = "[[soak.run]]\nname='a'\n[[soak.run]]\nname='b'\n[[soak.run]]\nname='not started'\n";
     let suite = Suite::parse("mine", text).expect("valid");
     let mut ledger = Ledger::new(&suite, Shard::WHOLE);
-    ledger.add(&ended(Ending::Unknown, 0, "b"));
-    ledger.add(&passed(1, "a"));
+    ledger.add_run(&ended(Ending::Unknown, 0, "b"));
+    ledger.add_run(&passed(1, "a"));
     let headline = headline(&ledger, &manifest(), Phase::Finished);
     assert_eq!(headline.outcome, Some(Outcome::Inconclusive));
     assert_eq!(headline.cause, "No run of \"b\" was conclusive.");
@@ -149,7 +150,7 @@ fn the_headline_mentions_a_lack_of_faults_and_an_uncaught_canary() {
     let suite = Suite::parse("mine", text).expect("valid");
     for count in [0, 1] {
         let mut ledger = Ledger::new(&suite, Shard::WHOLE);
-        ledger.add(&Record {
+        ledger.add_run(&SoakRun {
             summary: Ending::Valid.with(|totals| totals.faults = Some(count)),
             ..passed(0, "a")
         });
@@ -167,7 +168,7 @@ fn the_headline_mentions_a_lack_of_faults_and_an_uncaught_canary() {
 fn a_soak_in_which_the_harness_always_failed_is_inconclusive() {
     let suite = Suite::parse("mine", "[[soak.run]]\nname='a'\n").expect("valid");
     let mut ledger = Ledger::new(&suite, Shard::WHOLE);
-    ledger.add(&ended(Ending::HarnessFailure, 0, "a"));
+    ledger.add_run(&ended(Ending::HarnessFailure, 0, "a"));
     assert!(summary(&ledger, &manifest()).is_inconclusive());
 }
 
@@ -175,8 +176,8 @@ fn a_soak_in_which_the_harness_always_failed_is_inconclusive() {
 fn interrupted_soak_prints_the_resume_command() {
     let suite = Suite::parse("mine", "[[soak.run]]\nname='a'\n").expect("valid");
     let mut ledger = Ledger::new(&suite, Shard::WHOLE);
-    ledger.add(&Record {
-        signatures: vec![LOST.to_owned()],
+    ledger.add_run(&SoakRun {
+        signatures: vec![sig(LOST)],
         dir: Some("kept/000001-a-100".to_owned()),
         ..ended(Ending::Invalid, 0, "a")
     });
@@ -212,12 +213,12 @@ fn the_headline_names_the_requested_faults_that_no_run_injected() {
     for (has_paused, ending) in [(false, "These faults did not run: pause."), (true, "")] {
         let (mut ledger, mut batches) = (Ledger::new(&suite, Shard::WHOLE), Batches::default());
         for (run, kill, pause) in [(0, true, false), (1, false, has_paused)] {
-            assert!(batches.add(&Record {
+            assert!(batches.add(&SoakRun {
                 fault_kinds: [("kill".to_owned(), kill), ("pause".to_owned(), pause)].into(),
                 ..passed(run, "a")
             }));
         }
-        for record in batches.take().into_iter().flat_map(unbatch) {
+        for record in batches.take() {
             ledger.add(&record);
         }
         let headline = headline(&ledger, &manifest(), Phase::Finished);
@@ -232,7 +233,7 @@ fn a_busy_machine_is_the_cause_and_every_other_reason_is_shown_in_full() {
     let mut ledger = Ledger::new(&suite, Shard::WHOLE);
     let long = format!("{}the last send error", "a step timed out; ".repeat(40));
     for (run, configuration) in [(0, "a"), (1, "b")] {
-        ledger.add(&Record {
+        ledger.add_run(&SoakRun {
             summary: RunSummary {
                 not_tested: Some(Reason::quoted("a step timed out").into()),
                 ..Ending::Unknown.because(&long)
@@ -276,10 +277,10 @@ fn the_cause_is_that_of_the_finding_that_failed_the_soak() {
         (2, Ending::Unknown, "not-recovered.log.unclassified"),
         (3, Ending::Invalid, LOST),
     ] {
-        ledger.add(&Record {
-            signatures: vec![signature.to_owned()],
+        ledger.add_run(&SoakRun {
+            signatures: vec![sig(signature)],
             known: (ending == Ending::Known)
-                .then(|| (signature.to_owned(), Known::Accepted(signature.to_owned())))
+                .then(|| (sig(signature), Known::Accepted(signature.to_owned())))
                 .into_iter()
                 .collect(),
             ..ended(ending, run, "a")
@@ -299,12 +300,12 @@ fn losses_without_a_finding_have_a_cause_and_a_fix_for_each_kind_even_if_they_we
     let by_leader = loss(CauseKind::LeaderChange, &[SaferSetting::AcksAll]);
     let losses = [by_leader.clone(), by_leader, loss(CauseKind::DiskLoss, &[])];
     for (summary, run) in losses.into_iter().zip(1..) {
-        assert!(batches.add(&Record {
+        assert!(batches.add(&SoakRun {
             permitted_loss: Some(summary),
             ..ended(Ending::PermittedLoss, run, "a")
         }));
     }
-    for record in batches.take().into_iter().flat_map(unbatch) {
+    for record in batches.take() {
         ledger.add(&record);
     }
     let headline = headline(&ledger, &manifest(), Phase::Finished);
@@ -326,7 +327,7 @@ fn the_headline_says_when_strict_is_the_reason() {
         (1, true, "Only --strict forbids the loss."),
         (2, false, "1 of them failed only because of --strict."),
     ] {
-        ledger.add(&Record {
+        ledger.add_run(&SoakRun {
             fails_only_strict,
             ..ended(Ending::Invalid, run, "a")
         });
@@ -338,7 +339,7 @@ fn the_headline_says_when_strict_is_the_reason() {
 #[test]
 fn the_terminal_shows_a_stall_and_why_a_profile_cannot_run_even_if_the_soak_passed() {
     let (mut ledger, mut manifest) = (ledger_with(&[]), manifest());
-    ledger.add(&Record {
+    ledger.add_run(&SoakRun {
         summary: Ending::Unknown.because("log-0 acknowledged no write"),
         ..ended(Ending::Unknown, 1, "a")
     });
@@ -367,10 +368,10 @@ fn a_batch_keeps_the_result_of_each_run() {
     let endings = [Ending::Valid, Ending::PermittedLoss, Ending::Valid];
     for (ending, run) in endings.into_iter().zip(0..) {
         let record = ended(ending, run, "a");
-        direct.add(&record);
+        direct.add_run(&record);
         assert!(batches.add(&record));
     }
-    for record in batches.take().into_iter().flat_map(unbatch) {
+    for record in batches.take() {
         rebuilt.add(&record);
     }
     assert_eq!(rebuilt.total.results, direct.total.results);
@@ -413,16 +414,13 @@ fn every_format_says_what_changed_since_the_last_soak() {
 #[test]
 fn the_result_of_a_triage_takes_one_line() {
     let mut ledger = ledger_with(&[&[LOST]]);
-    let record = Record {
-        triage: Some(Triage {
-            signature: LOST.to_owned(),
-            original_steps: 36,
-            hits: 2,
-            runs: 3,
-            ..Triage::default()
-        }),
-        ..Record::default()
-    };
+    let record = Record::from(triage_line(Triage {
+        signature: sig(LOST),
+        original_steps: 36,
+        hits: 2,
+        runs: 3,
+        ..Triage::default()
+    }));
     ledger.add(&record);
     let text = progress_line(&ledger, &record);
     assert_eq!(
@@ -456,15 +454,15 @@ fn the_time_left_is_that_of_the_nearer_limit() {
 fn a_soak_that_found_nothing_new_ends_with_a_pass_and_no_fix() {
     let (mut ledger, mut manifest) = (ledger_with(&[]), manifest());
     manifest.source = Source::Generated;
-    ledger.add(&Record {
+    ledger.add_run(&SoakRun {
         permitted_loss: Some(loss(CauseKind::LeaderChange, &[SaferSetting::AcksAll])),
         ..ended(Ending::PermittedLoss, 1, "a")
     });
     let signature = "torn-transaction.txn.late-end-txn";
     let mut known = tiny_run(2, &[signature], &[]);
-    known.recognized = [(signature.to_owned(), "KAFKA-17754".to_owned())].into();
+    known.recognized = [(sig(signature), "KAFKA-17754".to_owned())].into();
     known.apply_known(&manifest);
-    ledger.add(&known);
+    ledger.add_run(&known);
     let text = summary(&ledger, &manifest).terminal(Format::Human, Screen::PLAIN);
     assert_eq!(
         text,

@@ -18,8 +18,8 @@ use crate::generate::profile::Choices;
 use crate::generate::search_state::SearchState;
 use crate::generate::subject::Subject;
 use crate::plan::Plan;
-use crate::record::Record;
-use crate::record::tests::Ending;
+use crate::soak_run::SoakRun;
+use crate::soak_run::tests::Ending;
 
 fn subject(given: &str) -> Subject {
     Subject::new(&given.parse().unwrap()).unwrap()
@@ -40,13 +40,13 @@ fn plans(given: &str, count: usize, is_met: bool) -> Vec<Plan> {
     let (mut state, mut rng) = (SearchState::default(), ChaCha8Rng::seed_from_u64(1));
     let next = |_| {
         let plan = generator.plan(&mut subject, &state, &mut rng).expect(given);
-        state.learn(&Record {
+        state.learn(&SoakRun {
             summary: Ending::Valid.summary(),
             configuration: plan.profile.clone(),
             request_faults: request_faults(&plan, is_met),
             plan: Some(plan.clone()),
             situations: [plimsoll_run::Situation::ResponseLost].into(),
-            ..Record::default()
+            ..SoakRun::default()
         });
         assert_eq!(state.corpus_size(), 0);
         plan
@@ -292,10 +292,10 @@ fn a_protocol_that_the_library_lacks_is_reported_with_its_reason() {
 fn what_the_system_has_refused_is_not_drawn_again() {
     let mut state = SearchState::default();
     for need in ["workload=txn", "client-config=compression.type=gzip"] {
-        state.learn(&Record {
+        state.learn(&SoakRun {
             summary: Ending::Refused.summary(),
             needs: vec![need.to_owned()],
-            ..Record::default()
+            ..SoakRun::default()
         });
     }
     assert!(super::refusal("tiny transactions", &state).is_some());
