@@ -14,6 +14,7 @@ use crate::catalog::ONE_BROKER;
 use crate::manifest::AuditManifest;
 use crate::result::AuditResult;
 use crate::setup;
+use crate::summary::IncidentSummary;
 use crate::thresholds::FailureKind;
 
 /// The number of sentences in the headline itself. The others open its explanation.
@@ -133,7 +134,7 @@ impl Report<'_> {
         let mut remaining = Vec::new();
         for incident in self.result.tested() {
             let is_accepted = self.result.is_accepted_beside_failure(incident);
-            remaining.push((incident.summary.result, is_accepted));
+            remaining.push((self.counted_as(&incident.summary), is_accepted));
         }
         let noun = if self.untested().is_empty() {
             "incident"
@@ -176,6 +177,26 @@ impl Report<'_> {
             }
         }
         sentences
+    }
+
+    /// Returns the result under which the headline counts an incident. One that takes every broker down
+    /// passes although writes stop until it is healed. The table shows that, so a count of outages includes it.
+    fn counted_as(&self, summary: &IncidentSummary) -> Outcome {
+        let downtimes = [
+            summary.figures.write_downtime,
+            summary.figures.read_downtime,
+        ];
+        let is_open = downtimes.into_iter().flatten().any(DowntimeFigure::is_open);
+        let has_passed = summary.result == Outcome::Passed && summary.failures.is_empty();
+        let outage = Outcome::Permitted(Effect::Outage);
+        let counts_outages = self
+            .result
+            .tested()
+            .any(|other| other.summary.result == outage);
+        if has_passed && is_open && counts_outages {
+            return outage;
+        }
+        summary.result
     }
 
     /// Returns whether incidents fail the audit, and only because of their downtime.

@@ -6,6 +6,7 @@ use plimsoll_checkers::cause::{CauseKind, CauseSummary};
 use plimsoll_checkers::mirror::{Alarm, GapFigures, MirrorFigures};
 use plimsoll_checkers::{Anomaly, LostSite, Validity};
 use plimsoll_report::document::Headline;
+use plimsoll_report::figures::DowntimeFigure;
 use plimsoll_report::{Effect, Outcome, render};
 
 use super::Report;
@@ -109,6 +110,23 @@ fn a_limit_marks_a_result_and_does_not_replace_it() {
     assert_eq!(
         headline.cause,
         "In long-pause: 9.0 s of downtime exceeds 5.0 s."
+    );
+}
+
+#[test]
+fn the_headline_counts_every_outage_that_the_table_shows() {
+    let mut manifest = manifest(&["broker-crash", "power-loss", "power-outage"]);
+    manifest.reruns = false;
+    let result = audit(&manifest, |key| {
+        run(|run| match key.incident.as_str() {
+            "power-loss" => run.scenario.writes_stalled_ms = Some(10_000),
+            "power-outage" => run.figures.write_downtime = Some(DowntimeFigure::UNTIL_HEALED),
+            _ => {}
+        })
+    });
+    assert_contains(
+        &text(&manifest, &result),
+        "2 of 3 incidents stopped writes or reads until the fault ended",
     );
 }
 
