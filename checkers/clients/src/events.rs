@@ -49,12 +49,18 @@ pub(crate) fn at(event: impl Into<Moment>) -> String {
 
 /// Returns the cause of something that happened during or after `call`.
 pub(crate) fn cause_in_call(call: &Op) -> Option<CauseKind> {
-    match call.f.as_str() {
+    cause_in_function(call.f.as_str())
+}
+
+/// Each kind of call has its own cause, so that accepting a crash in one does not hide a crash in another.
+fn cause_in_function(function: &str) -> Option<CauseKind> {
+    match function {
+        POLL => Some(CauseKind::InPoll),
+        COMMIT => Some(CauseKind::InCommit),
         CLOSE => Some(CauseKind::InClose),
-        POLL | COMMIT | TXN | EMPTY_TXN => Some(CauseKind::InCall),
-        f if ConsumerCall::MEMBERSHIP.contains(&f) || ConsumerCall::LOCAL.contains(&f) => {
-            Some(CauseKind::InCall)
-        }
+        TXN | EMPTY_TXN => Some(CauseKind::InTransaction),
+        f if ConsumerCall::MEMBERSHIP.contains(&f) => Some(CauseKind::InSubscription),
+        f if ConsumerCall::LOCAL.contains(&f) => Some(CauseKind::InPartitionCall),
         _ => None,
     }
 }
@@ -101,4 +107,21 @@ pub(crate) fn dropped_ids(empty_txn: &Operation<'_>) -> Vec<i64> {
     let value = empty_txn.input();
     let ids = value["dropped"].as_array().into_iter().flatten();
     ids.filter_map(serde_json::Value::as_i64).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn different_kinds_of_call_have_different_causes() {
+        for (function, expected) in [
+            (POLL, CauseKind::InPoll),
+            (COMMIT, CauseKind::InCommit),
+            (TXN, CauseKind::InTransaction),
+            (ConsumerCall::MEMBERSHIP[0], CauseKind::InSubscription),
+        ] {
+            assert_eq!(cause_in_function(function), Some(expected));
+        }
+    }
 }

@@ -154,13 +154,53 @@ pub(crate) fn cited_request(finding: &Finding) -> Option<u64> {
     finding.details.get(REQUEST_DETAIL)?.as_u64()
 }
 
-/// The API and the error are details of the finding, and no part of its cause.
+/// A library handles the retriable errors of one API in one place, so the error is no part of the cause.
 fn cause_after(trigger: &Request) -> CauseKind {
     if trigger.received.is_none() {
         return CauseKind::AfterDisconnect;
     }
-    match trigger.api {
+    cause_after_error_of(trigger.api)
+}
+
+/// Each API has its own cause, so that accepting a library's bug with one does not hide a bug with another.
+fn cause_after_error_of(api: Api) -> CauseKind {
+    match api {
+        Api::Produce => CauseKind::AfterProduceError,
+        Api::Metadata => CauseKind::AfterMetadataError,
+        Api::FindCoordinator => CauseKind::AfterFindCoordinatorError,
+        Api::Fetch | Api::ListOffsets | Api::OffsetForLeaderEpoch => CauseKind::AfterReadError,
+        Api::OffsetFetch => CauseKind::AfterOffsetFetchError,
+        Api::OffsetCommit => CauseKind::AfterOffsetCommitError,
+        Api::JoinGroup
+        | Api::SyncGroup
+        | Api::Heartbeat
+        | Api::LeaveGroup
+        | Api::ConsumerGroupHeartbeat => CauseKind::AfterMembershipError,
+        Api::InitProducerId => CauseKind::AfterInitProducerIdError,
+        Api::AddPartitionsToTxn => CauseKind::AfterAddPartitionsError,
+        Api::AddOffsetsToTxn => CauseKind::AfterAddOffsetsError,
+        Api::TxnOffsetCommit => CauseKind::AfterTxnOffsetCommitError,
+        Api::EndTxn => CauseKind::AfterEndTxnError,
         Api::DeleteTopics | Api::AlterConfigs | Api::ApiVersions | Api::Other => CauseKind::Unknown,
-        _ => CauseKind::AfterRetriableError,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_errors_of_different_apis_have_different_causes() {
+        for (api, expected) in [
+            (Api::Metadata, CauseKind::AfterMetadataError),
+            (Api::FindCoordinator, CauseKind::AfterFindCoordinatorError),
+            (Api::OffsetFetch, CauseKind::AfterOffsetFetchError),
+            (Api::OffsetCommit, CauseKind::AfterOffsetCommitError),
+            (Api::Heartbeat, CauseKind::AfterMembershipError),
+            (Api::AddPartitionsToTxn, CauseKind::AfterAddPartitionsError),
+            (Api::AddOffsetsToTxn, CauseKind::AfterAddOffsetsError),
+        ] {
+            assert_eq!(cause_after_error_of(api), expected);
+        }
     }
 }

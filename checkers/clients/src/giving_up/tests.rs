@@ -185,17 +185,6 @@ impl Run {
             .ok_or_else(|| verdict.notes.join("\n"))
     }
 
-    /// Ends the member with a fatal error. Returns the API whose retriable error is the cause.
-    fn die_after_error(self) -> serde_json::Value {
-        let verdict = self.disconnect(true).verdict();
-        let mut findings = verdict.findings.iter();
-        let finding = findings
-            .find(|finding| finding.anomaly == Anomaly::NeedlessFatalError)
-            .unwrap();
-        assert_eq!(finding.cause.kind, CauseKind::AfterRetriableError);
-        finding.details["api"].clone()
-    }
-
     #[track_caller]
     fn assert_justified(self, reason: &str) {
         let note = self.die().unwrap_err();
@@ -228,7 +217,7 @@ fn a_send_that_fails_after_a_retriable_error_is_a_violation_of_the_client() {
     };
     assert_eq!(finding.anomaly, Anomaly::NeedlessFailure);
     assert_eq!(finding.cause.component, Component::Client);
-    assert_eq!(finding.cause.kind, CauseKind::AfterRetriableError);
+    assert_eq!(finding.cause.kind, CauseKind::AfterProduceError);
     assert_eq!(finding.details["error"], "NOT_LEADER_OR_FOLLOWER");
     assert_eq!(
         finding.recommendation,
@@ -265,7 +254,7 @@ fn a_batch_behind_a_failed_one_is_retriable() {
         let run = run.real(Api::Produce, OUT_OF_ORDER_SEQUENCE_NUMBER);
         run.sequence(sequence).fail()
     };
-    assert_eq!(refused(6), Some(CauseKind::AfterRetriableError));
+    assert_eq!(refused(6), Some(CauseKind::AfterProduceError));
     assert_eq!(refused(5), None);
 }
 
@@ -365,7 +354,7 @@ fn the_fatal_error_of_a_producer_replaces_its_failed_sends() {
 #[test]
 fn the_fatal_error_of_a_member_is_a_finding_or_a_note() {
     let moved = |count| member().injected(Api::EndTxn, NOT_COORDINATOR, count);
-    assert_eq!(moved(1).die_after_error(), "EndTxn");
+    assert_eq!(moved(1).die(), Ok(CauseKind::AfterEndTxnError));
     assert_eq!(member().die(), Ok(CauseKind::UnjustifiedFatalError));
     moved(4).assert_justified("used up its retries");
     moved(1)
@@ -380,19 +369,19 @@ fn the_fatal_error_of_a_member_is_a_finding_or_a_note() {
 
 #[test]
 fn the_cause_is_the_error_that_the_client_names_or_else_the_last_one() {
-    let offset_commit = "TxnOffsetCommit";
+    let offset_commit = CauseKind::AfterTxnOffsetCommitError;
     for (error, expected) in [
         ("partition 0: UNKNOWN_TOPIC_OR_PARTITION", offset_commit),
         ("UnknownTopicOrPartitionException", offset_commit),
         ("Broker: Unknown topic or partition", offset_commit),
-        ("broken", "Fetch"),
+        ("broken", CauseKind::AfterReadError),
     ] {
         let run = member()
             .injected(Api::TxnOffsetCommit, UNKNOWN_TOPIC_OR_PARTITION, 1)
             .wait(1)
             .injected(Api::Fetch, NOT_LEADER_OR_FOLLOWER, 1);
         let verdict = run.disconnect_after(error, true).verdict();
-        assert_eq!(verdict.findings[0].details["api"], expected, "{error}");
+        assert_eq!(verdict.findings[0].cause.kind, expected, "{error}");
     }
 }
 
@@ -403,7 +392,7 @@ fn a_fetch_that_the_client_abandons_as_it_gives_up_is_not_the_cause() {
         .wait(1)
         .real(Api::Fetch, 0)
         .edit(|fetch| (fetch.response, fetch.received) = (None, None));
-    assert_eq!(run.die_after_error(), "InitProducerId");
+    assert_eq!(run.die(), Ok(CauseKind::AfterInitProducerIdError));
 }
 
 #[test]
@@ -418,8 +407,8 @@ fn the_broker_is_at_fault_only_if_the_batch_that_it_rejects_continues_the_log() 
     };
     for (sequence, expected) in [
         (2, CauseKind::RejectedSequence),
-        (1, CauseKind::AfterRetriableError),
-        (3, CauseKind::AfterRetriableError),
+        (1, CauseKind::AfterProduceError),
+        (3, CauseKind::AfterProduceError),
     ] {
         let held = batch(member(), 0, 0).edit(hold);
         let retried = batch(held, 0, 0);
@@ -437,7 +426,7 @@ fn the_broker_is_at_fault_only_if_a_late_copy_has_reached_it() {
     let lose = |request: &mut Request| (request.response, request.received) = (None, None);
     let retried = batch(batch(member(), 0, 0).edit(lose), 0, 0);
     let rejected = batch(retried, OUT_OF_ORDER_SEQUENCE_NUMBER, 2);
-    assert_eq!(rejected.die(), Ok(CauseKind::AfterRetriableError));
+    assert_eq!(rejected.die(), Ok(CauseKind::AfterProduceError));
 }
 
 /// Starts a run in which a member has lost its coordinator, and has begun to close.
@@ -531,7 +520,7 @@ fn errors_that_a_member_has_overcome_justify_nothing() {
     let polled = Value::Poll(Some(records));
     run.run.ok(CLIENT, "poll", Value::Poll(None), polled);
     let run = run.injected(Api::EndTxn, NOT_COORDINATOR, 1);
-    assert_eq!(run.die_after_error(), "EndTxn");
+    assert_eq!(run.die(), Ok(CauseKind::AfterEndTxnError));
 }
 
 #[test]

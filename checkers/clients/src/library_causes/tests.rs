@@ -1218,6 +1218,24 @@ fn an_overtaken_first_batch_is_the_cause_of_a_stall_and_of_a_duplicate() {
 }
 
 #[test]
+fn a_commit_marker_is_wrong_only_if_the_client_asked_for_an_abort() {
+    for (is_commit, expected) in [
+        (false, CauseKind::WrongMarker),
+        (true, CauseKind::CommittedInLog),
+    ] {
+        let mut run = Run::default();
+        run.report(TXN, 1, OpType::Invoke, None)
+            .produce(1, 0, Some(0));
+        run.end_txn(is_commit, Some(0))
+            .report(TXN, 1, OpType::Fail, None);
+        let committed = violation(Anomaly::G1a, &[1], Some(CauseKind::CommittedInLog));
+        let history = run.history();
+        let found = Analysis::new(&history, &run.timeline()).cause_of(&run.cite(committed));
+        assert_eq!(found.kind, expected);
+    }
+}
+
+#[test]
 fn a_commit_contradicts_an_earlier_abort_even_if_that_was_rejected() {
     const NOT_COORDINATOR: i16 = 16;
     for (is_commit, expected) in [

@@ -131,7 +131,8 @@ impl<'a> Span<'a> {
             // The marker is right, and the consumer ignored it.
             Anomaly::G1a if violation.cause.kind != CauseKind::CommittedInLog => None,
             Anomaly::TornTransaction => self.wrong_end().or_else(|| self.partial_abort(value)),
-            Anomaly::G1a | Anomaly::LostCommit => self.wrong_end(),
+            Anomaly::G1a => self.commit_of_aborted(),
+            Anomaly::LostCommit => self.wrong_end(),
             Anomaly::PrecommittedRead if self.has_abandoned(End::Commit) => {
                 Some(Inference::of(CauseKind::LateEndTxn))
             }
@@ -197,6 +198,20 @@ impl<'a> Span<'a> {
             component: Some(Component::Broker),
             ..Inference::of(CauseKind::WriteAfterEnd)
         })
+    }
+
+    /// Explains why a transaction was committed, although the client reported it as aborted.
+    fn commit_of_aborted(&self) -> Option<Inference> {
+        let inference = self.wrong_end()?;
+        let has_asked_to_commit = self
+            .requests(Api::EndTxn)
+            .any(|request| request.is_accepted() && End::Commit.is_asked_by(request));
+        // The marker is then what the client asked for, and its report is wrong. A soak must not take that for
+        // a known bug of the broker.
+        if has_asked_to_commit && inference.kind == Some(CauseKind::WrongMarker) {
+            return None;
+        }
+        Some(inference)
     }
 
     /// Explains markers that do not match the outcome that the client reported.

@@ -647,7 +647,7 @@ fn a_recreated_topic_has_any_position_but_must_deliver() {
 
 #[test]
 fn a_call_is_blocked_only_if_it_outlasts_the_limit() {
-    for (sends, violations) in [(5, &[][..]), (40, &["blocked-call in-call"])] {
+    for (sends, violations) in [(5, &[][..]), (40, &["blocked-call in-partition-call"])] {
         let mut run = start().seek(1);
         run.run.ops.pop();
         let run = (0..sends).fold(run, |run, _| run.feed(1));
@@ -671,7 +671,7 @@ fn an_exit_is_a_crash_unless_someone_asked_for_it() {
         (("signal", 11), Component::Client),
         (("code", 1), Component::Unknown),
     ] {
-        let verdict = exit(start(), status, false).expect(&["client-crash in-call"]);
+        let verdict = exit(start(), status, false).expect(&["client-crash in-poll"]);
         let crash = verdict
             .findings
             .iter()

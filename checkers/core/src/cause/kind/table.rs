@@ -49,10 +49,32 @@ table! {
             UnjustifiedFatalError;
             /// The client gave up after a request got no response, because its connection was closed.
             AfterDisconnect;
-            /// The client gave up after a retriable error.
-            AfterRetriableError;
+            /// The client gave up after a retriable error of Produce.
+            AfterProduceError;
             /// The broker rejected the next batch of a producer as out of order, after a late copy of an earlier batch had reached it.
             RejectedSequence.specific();
+            /// The client gave up after a retriable error of Metadata.
+            AfterMetadataError;
+            /// The client gave up after a retriable error of FindCoordinator.
+            AfterFindCoordinatorError;
+            /// The client gave up after a retriable error of Fetch, ListOffsets or OffsetForLeaderEpoch.
+            AfterReadError;
+            /// The client gave up after a retriable error of OffsetFetch.
+            AfterOffsetFetchError;
+            /// The client gave up after a retriable error of OffsetCommit.
+            AfterOffsetCommitError;
+            /// The client gave up after a retriable error of JoinGroup, SyncGroup, LeaveGroup or a heartbeat.
+            AfterMembershipError;
+            /// The client gave up after a retriable error of InitProducerId.
+            AfterInitProducerIdError;
+            /// The client gave up after a retriable error of AddPartitionsToTxn.
+            AfterAddPartitionsError;
+            /// The client gave up after a retriable error of AddOffsetsToTxn.
+            AfterAddOffsetsError;
+            /// The client gave up after a retriable error of TxnOffsetCommit.
+            AfterTxnOffsetCommitError;
+            /// The client gave up after a retriable error of EndTxn.
+            AfterEndTxnError;
             /// The client gave up on a send while it was closing, although it had retries left and must flush its records.
             DuringClose.specific();
         }
@@ -206,10 +228,18 @@ table! {
             PatternSubscription;
             /// Only some members of the group subscribed to the topic.
             MixedSubscriptions;
-            /// The member's last call was a poll, a commit or another call that does not close its client.
-            InCall;
+            /// The member's last call was a poll.
+            InPoll;
+            /// The member's last call was a commit.
+            InCommit;
             /// The member's last call closed its client.
             InClose;
+            /// The member's last call changed its subscription or its manual assignment.
+            InSubscription;
+            /// The member's last call paused, resumed or moved partitions, or asked for their offsets.
+            InPartitionCall;
+            /// The member's last call was part of a transaction.
+            InTransaction;
         }
 
         /// Transactions.
