@@ -80,8 +80,8 @@ impl AnyVerdict {
     }
 
     /// Records something that the verdict does not cover. That makes it unknown unless it is invalid.
-    pub fn add_not_tested(&mut self, reason: &str) {
-        with_inner!(self, verdict => verdict.add_not_tested(Reason::quoted(reason)));
+    pub fn add_not_tested(&mut self, reason: Reason) {
+        with_inner!(self, verdict => verdict.add_not_tested(reason));
     }
 
     /// Adds the findings and counts of `other`, and what it did not test.

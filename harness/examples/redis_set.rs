@@ -140,7 +140,7 @@ fn writes_survive_a_crash_only_with_the_append_only_file() -> anyhow::Result<()>
     };
     crash_all_nodes(redis_test("yes"))?.assert_valid();
     let result = crash_all_nodes(redis_test("no"))?;
-    assert_eq!(result.valid, plimsoll::Validity::Invalid);
-    assert!(result.totals.lost_acked > Some(0));
+    assert_eq!(result.summary.valid, Some(plimsoll::Validity::Invalid));
+    assert!(result.summary.totals.lost_acked > Some(0));
     Ok(())
 }

@@ -12,7 +12,27 @@
 //!
 //! Every test gets network namespaces, the standard faults, a journal, reports and a command line
 //! with scenarios, `compare` and `soak`. The `plimsoll` command is itself a [`Test`].
-//! `docs/tutorial/test-your-own-system.md` walks through `examples/redis_set.rs`.
+//!
+//! # An example
+//!
+//! Suppose that you want to know whether Redis keeps acknowledged writes when it crashes. You write a
+//! `System` that starts `redis-server`, and a `Client` that sends `SADD` and `SMEMBERS`. The rest exists:
+//!
+//! ```text
+//! let adds = GeneratedWorkload::new(|generator| Request::write("add", generator.unique()))
+//!     .finally([Request::read("read")])
+//!     .model(Model::Set);
+//! let test = Test::new("redis-set").system(Redis).workload(adds, RedisClient);
+//! test.option("faults", "kill").run()?.assert_valid();
+//! ```
+//!
+//! The run adds unique elements while it kills nodes, then heals the faults and reads the set once.
+//! If element 7 was acknowledged and is not in that read, the model reports a `lost-write`. If the
+//! connection broke before the response came, the add is recorded as `info`, and either result is valid.
+//! `docs/tutorial/test-your-own-system.md` walks through the whole program, `examples/redis_set.rs`.
+//!
+//! This crate has only the builder, in `api`, and the command line, in `cli`. To follow a command into
+//! the other crates, start at `cli/dispatch.rs`.
 
 #[macro_use]
 extern crate plimsoll_console;
@@ -40,6 +60,7 @@ pub use plimsoll_engine::{Client, ClientError, NodeRole, System, Workload, sessi
 pub use plimsoll_nemesis as nemesis;
 pub use plimsoll_nemesis::faults::{Effect, FaultSpec};
 pub use plimsoll_nemesis::inject::{FaultResult, Nemesis, NodeFault, PerNode, TargetNode};
+pub use plimsoll_report::{Outcome, RunSummary};
 pub use plimsoll_spec::{self as spec, Capabilities, RunSpec};
 pub use plimsoll_workloads::generated::{GeneratedWorkload, Generator, Request};
 pub use serde_json::{Value, json};

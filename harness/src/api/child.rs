@@ -5,17 +5,16 @@
 //! return their stored results, and the requested run executes and exits.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::sync::atomic::AtomicBool;
 
 use anyhow::{Context, anyhow, ensure};
-use plimsoll_checkers::{Totals, Validity};
+use plimsoll_checkers::Validity;
 use plimsoll_clusters::{capabilities, random_seed, resolve};
 use plimsoll_nemesis::lab;
-use plimsoll_report::Outcome;
+use plimsoll_report::RunSummary;
 use plimsoll_run::{Child, Job};
 use plimsoll_spec::options::{Overrides, Setting};
 use serde::{Deserialize, Serialize};
@@ -31,23 +30,13 @@ thread_local! {
     static RESULTS: RefCell<Vec<Result<TestResult, String>>> = const { RefCell::new(Vec::new()) };
 }
 
-/// The summary of a run. The full verdict is in `verdict.json` in [`TestResult::dir`].
+/// A run that has ended. The full verdict is in `verdict.json` in [`TestResult::dir`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[must_use = "a run that found a violation is `Ok`; call `assert_valid`"]
 pub struct TestResult {
-    /// The result that the run's report shows.
-    pub result: Outcome,
-    /// Whether the history is valid, invalid or inconclusive.
-    pub valid: Validity,
-    /// The reason for an inconclusive result.
-    pub reason: Option<String>,
-    /// The number of findings of each anomaly, including permitted ones.
-    pub anomaly_counts: BTreeMap<String, u64>,
-    /// Operation counts, availability and latency.
-    #[serde(flatten)]
-    pub totals: Totals,
+    /// What the run found and what it cost, as its report shows.
+    pub summary: RunSummary,
     /// The run directory, with the history, reports and node logs.
-    #[serde(default)]
     pub dir: PathBuf,
 }
 
@@ -58,14 +47,13 @@ impl TestResult {
     /// If it is invalid or inconclusive.
     #[track_caller]
     pub fn assert_valid(&self) {
-        let detail = self
-            .reason
-            .clone()
-            .unwrap_or_else(|| format!("{:?}", self.anomaly_counts));
+        let summary = &self.summary;
+        let detail = summary.finding.as_ref().or(summary.reason.as_ref());
         assert!(
-            self.valid == Validity::Valid,
-            "{}: {detail}; see {}/report.html",
-            self.result.label(),
+            summary.valid == Some(Validity::Valid),
+            "{}: {}; see {}/report.html",
+            summary.result.label(),
+            detail.map_or("", String::as_str),
             self.dir.display()
         );
     }
@@ -133,6 +121,6 @@ fn spawn(given: Overrides) -> anyhow::Result<TestResult> {
         .map_err(|reason| anyhow!("the run failed: {reason}"))?;
     Ok(TestResult {
         dir: run.dir,
-        ..serde_json::from_value(run.verdict)?
+        summary: run.summary,
     })
 }

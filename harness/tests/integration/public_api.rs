@@ -254,8 +254,8 @@ fn a_custom_fault_causes_loss_and_must_pass_verification() {
             .run()
     };
     let result = run(true).unwrap();
-    assert_eq!(result.valid, Validity::Invalid);
-    assert!(result.totals.lost_acked > Some(0));
+    assert_eq!(result.summary.valid, Some(Validity::Invalid));
+    assert!(result.summary.totals.lost_acked > Some(0));
     let error = run(false).unwrap_err().to_string();
     assert!(
         error.contains("the harness failed") && error.contains("erase"),
@@ -291,8 +291,12 @@ fn a_final_read_that_hangs_is_unknown() {
         .checker(SourceAddresses(1))
         .option("client-placement", "everywhere");
     assert_eq!(
-        test.option("settle-limit", "2s").run().unwrap().valid,
-        Validity::Unknown
+        test.option("settle-limit", "2s")
+            .run()
+            .unwrap()
+            .summary
+            .valid,
+        Some(Validity::Unknown)
     );
 }
 
@@ -446,7 +450,7 @@ fn repeated_elements_are_unknown_in_the_run_and_when_checked_again() {
         .finally([Request::read("read")])
         .model(Model::Set);
     let result = test(workload, "none", out.path()).run().unwrap();
-    assert!(result.reason.unwrap().contains("more than once"));
+    assert!(result.summary.reason.unwrap().contains("more than once"));
     let output = Command::new(env!("CARGO_BIN_EXE_plimsoll"))
         .arg("check")
         .arg(result.dir)
@@ -500,8 +504,8 @@ fn async_tasks_record_unfinished_operations_as_indeterminate() {
     };
     let result = run(false).unwrap();
     result.assert_valid();
-    assert_eq!(result.totals.acked, Some(1));
-    assert_eq!(result.totals.indeterminate, Some(2));
+    assert_eq!(result.summary.totals.acked, Some(1));
+    assert_eq!(result.summary.totals.indeterminate, Some(2));
     let error = format!("{:#}", run(true).unwrap_err());
     assert!(error.contains("the task gave up"), "{error}");
 }

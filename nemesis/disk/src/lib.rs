@@ -5,6 +5,11 @@
 //! applies that log. It loses only what ext4 or XFS may lose; `docs/design/storage-faults.md`
 //! defines the model.
 //!
+//! For example, a broker appends record 1 to a segment, calls `fsync`, and appends record 2. Both
+//! writes reach the real file at once, and reads see both. The `fsync` has dropped the undo entry of the
+//! first write, so only the second still has one. A power loss can therefore cut the file back to
+//! record 1, but never further. The undo log is in `model`, which is the place to start reading.
+//!
 //! Each mount has its own server process, whose main function is [`serve`]. A [`Disk`] controls
 //! the server through its standard input and output, and never accesses the mount itself.
 

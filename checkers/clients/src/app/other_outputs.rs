@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 
 use plimsoll_checkers_core::cause::CauseSummary;
+use plimsoll_checkers_core::coverage::Reason;
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::HistoryError;
 use plimsoll_checkers_core::statistics::and_list;
@@ -168,7 +169,11 @@ fn merge(verdict: &mut PipelineVerdict, topic: &str, mut other: ModelVerdict) {
         finding.message = in_topic(topic, &finding.message);
     }
     for not_tested in &mut other.not_tested {
-        not_tested.missing = format!("in output topic {topic}, {}", not_tested.missing);
+        let in_topic = Reason::InOutputTopic {
+            topic: topic.to_owned(),
+            missing: std::mem::take(&mut not_tested.missing),
+        };
+        not_tested.missing = in_topic.to_string();
     }
     for cause in std::mem::take(&mut other.input_causes) {
         add_cause(&mut verdict.input_causes, name_topic(cause, topic));

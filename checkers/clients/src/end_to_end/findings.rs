@@ -256,7 +256,7 @@ fn finding(
     Finding::from_events(anomaly, message, events)
         .with_key(range.first.partition)
         .with_value(range.first.id)
-        .with_detail("count", range.count)
+        .with_count(range.count)
         .with_detail("first_offset", range.first_offset)
         .with_detail("last_offset", range.last_offset)
         .with_detail("first_id", range.first.id)

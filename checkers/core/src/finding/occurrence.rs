@@ -34,6 +34,9 @@ pub struct Finding {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[serde(serialize_with = "write_values", deserialize_with = "read_values")]
     pub values: Vec<i64>,
+    /// The number of records or operations that it stands for, if it can stand for several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub count: Option<u64>,
     /// The indices of the operations that prove it.
     pub ops: Vec<u64>,
     /// The time of the affected operation, in nanoseconds since the start of the run.
@@ -70,6 +73,7 @@ impl Finding {
             key: String::new(),
             offset: None,
             values: Vec::new(),
+            count: None,
             ops: Vec::new(),
             time_ns: 0,
             message: String::new(),
@@ -111,6 +115,12 @@ impl Finding {
             message: message.into(),
             ..Self::of(anomaly)
         }
+    }
+
+    /// Sets the number of records or operations that it stands for.
+    pub fn with_count(mut self, count: u64) -> Self {
+        self.count = Some(count);
+        self
     }
 
     /// Sets the affected key or partition.

@@ -115,8 +115,8 @@ pub(super) fn check_each_key(
             Validity::Valid => {}
             Validity::Invalid => failed.push(name),
             Validity::Unknown => {
-                let reason = verdict.reason().unwrap_or_default();
-                unknown.push(format!("key {name}: {reason}"));
+                let reason = verdict.reason().unwrap_or_default().to_owned();
+                unknown.push(Reason::InconclusiveKey { key: name, reason });
             }
         }
         all.counts.add(&verdict.counts);
@@ -126,10 +126,10 @@ pub(super) fn check_each_key(
     }
     if let Some(first) = unknown.first() {
         let reason = match unknown.len() {
-            1 => Reason::quoted(first),
+            1 => first.clone(),
             count => Reason::InconclusiveKeys {
                 count,
-                first: first.clone(),
+                first: Box::new(first.clone()),
             },
         };
         all.add_not_tested(reason);

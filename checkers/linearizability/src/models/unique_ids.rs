@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::coverage::Reason;
-use plimsoll_checkers_core::finding::{Anomaly, Details, Finding};
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::{History, HistoryError, Model, OpType};
 use plimsoll_checkers_core::verdict::ModelVerdict;
 use serde_json::{Value as Json, json};
@@ -56,7 +56,7 @@ fn duplicate(history: &History, id: &str, positions: &[usize]) -> Finding {
         ops,
         time_ns: history.ops()[positions[1]].time,
         message: format!("The ID {id} was generated {} times.", positions.len()),
-        details: Details::from([("count".to_owned(), json!(positions.len()))]),
+        count: Some(positions.len() as u64),
         ..Finding::of(Anomaly::Duplicate)
     }
 }

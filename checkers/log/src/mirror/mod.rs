@@ -26,6 +26,9 @@ use plimsoll_checkers_core::verdict::{ModelVerdict, Unit};
 use self::facts::Facts;
 use self::losses::Loss;
 
+/// The key of the [`MirrorFigures`] in a verdict's JSON.
+const FIGURES_KEY: &str = "mirror";
+
 /// Checks the history of the `mirror` workload.
 ///
 /// The caller adds the [rules for every recorded run](plimsoll_checkers_core::coverage::add_run_coverage).
@@ -44,8 +47,13 @@ pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, His
     let mut verdict = verdict.finish();
     verdict.notes.extend(figures.sentences());
     let figures = serde_json::to_value(figures).unwrap_or_default();
-    verdict.details.insert("mirror", figures);
+    verdict.details.insert(FIGURES_KEY, figures);
     Ok(verdict)
+}
+
+/// Returns the figures in a verdict of [`check`], or `None` for the verdict of another checker.
+pub fn figures_of(verdict: &ModelVerdict) -> Option<MirrorFigures> {
+    serde::Deserialize::deserialize(verdict.details.get(FIGURES_KEY)?).ok()
 }
 
 fn check_backup(facts: &Facts<'_>, verdict: &mut ModelVerdict) -> MirrorFigures {

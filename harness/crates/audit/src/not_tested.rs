@@ -5,7 +5,7 @@
 
 use plimsoll_checkers::{Coverage, Reason};
 use plimsoll_report::figures::DowntimeFigure;
-use plimsoll_run::FinishedRun;
+use plimsoll_run::{FinishedRun, RunResult};
 use plimsoll_spec::options::{Key, Overrides};
 
 use super::catalog::application::{self, Incident};
@@ -13,7 +13,6 @@ use super::catalog::holds_replication;
 use super::placement::{UntestedSite, spared_sites};
 use super::setup::workload;
 use super::thresholds::Thresholds;
-use plimsoll_driver::record::RunEnd;
 
 /// Notes in a valid `run` if it could not have shown the loss that its `incident` is about.
 pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut FinishedRun) {
@@ -61,16 +60,18 @@ fn has_missed_records_at_risk(run: &FinishedRun) -> bool {
 
 /// Returns how a run counts toward the survival of its incident. `site` is one that it left untested.
 pub(crate) fn coverage(
-    outcome: &RunEnd,
+    outcome: &RunResult,
     site: Option<&UntestedSite>,
     limits: &Thresholds,
 ) -> Coverage {
     let reason = match outcome {
-        RunEnd::NotApplicable(_) => return Coverage::NotApplicable,
-        RunEnd::Unsupported(reason) | RunEnd::Error(reason) => Some(Reason::quoted(reason)),
+        RunResult::NotApplicable(..) => return Coverage::NotApplicable,
+        RunResult::Unsupported(reason, _)
+        | RunResult::Usage(reason, _)
+        | RunResult::Failed(reason, _) => Some(Reason::quoted(reason)),
         // It measures nothing that a limit could apply to.
-        RunEnd::Measured(run) if run.pipeline.backlog_count.is_some() => untested_incident(run),
-        RunEnd::Measured(run) => untested_incident(run)
+        RunResult::Finished(run) if run.pipeline.backlog_count.is_some() => untested_incident(run),
+        RunResult::Finished(run) => untested_incident(run)
             .or_else(|| untested_downtime(run, limits))
             .or_else(|| untested_duplicates(run, limits))
             .or_else(|| Some(Reason::quoted(&site?.reason))),

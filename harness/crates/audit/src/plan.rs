@@ -5,7 +5,7 @@ use std::path::Path;
 use plimsoll_clusters::{CopyPlan, capabilities};
 use plimsoll_engine::system::Sites;
 use plimsoll_engine::usage::unsupported;
-use plimsoll_run::{ClusterFacts, FinishedRun, child_spec};
+use plimsoll_run::{ClusterFacts, FinishedRun, RunResult, child_spec};
 use plimsoll_spec::options::{Key, Overrides, Setting};
 use plimsoll_spec::{RunSpec, scenario};
 
@@ -19,7 +19,6 @@ use super::placement::{SiteFacts, controllers};
 use super::run_key::{AuditRecord, RunKey};
 use plimsoll_driver::RunPlan;
 use plimsoll_driver::progress::PlanProgress;
-use plimsoll_driver::record::RunEnd;
 
 /// An audit in progress.
 pub(crate) struct AuditPlan<'a> {
@@ -50,7 +49,7 @@ impl RunPlan for AuditPlan<'_> {
         self.solitary.contains(&key.incident.as_str())
     }
 
-    fn check(&self, key: &RunKey, mut run: FinishedRun) -> RunEnd {
+    fn check(&self, key: &RunKey, mut run: FinishedRun) -> RunResult {
         note_hidden_loss(&self.setup, &key.incident, &mut run);
         check_changes(key, run)
     }
@@ -175,7 +174,7 @@ fn with_sites(setup: Overrides, sites: Sites, known: &FinishedRun) -> Overrides 
 }
 
 /// A rerun verifies nothing unless the cluster reports the new values.
-fn check_changes(key: &RunKey, run: FinishedRun) -> RunEnd {
+fn check_changes(key: &RunKey, run: FinishedRun) -> RunResult {
     let is_ignored = |change: &&Change| match change {
         Change::Idempotence if !run.tests_producer => false,
         Change::SpreadControllers => {
@@ -184,7 +183,7 @@ fn check_changes(key: &RunKey, run: FinishedRun) -> RunEnd {
         _ => !change.is_in_effect(&run.facts),
     };
     match key.changes.iter().find(is_ignored) {
-        Some(change) => RunEnd::Unsupported(format!("the cluster ignored {change}")),
-        None => RunEnd::Measured(Box::new(run)),
+        Some(change) => RunResult::Unsupported(format!("the cluster ignored {change}"), Vec::new()),
+        None => RunResult::Finished(Box::new(run)),
     }
 }

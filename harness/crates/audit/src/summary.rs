@@ -7,12 +7,13 @@ use plimsoll_console::numbers::after_ms;
 use plimsoll_console::text::join;
 use plimsoll_report::figures::{Exposure, LossFigure};
 use plimsoll_report::{Effect, Outcome, RunSummary};
+use plimsoll_run::RunResult;
 use serde::{Deserialize, Serialize};
 
 use super::not_tested;
 use super::placement::UntestedSite;
 use super::thresholds::{Failure, FailureKind, Thresholds};
-use plimsoll_driver::record::{RunEnd, RunRecord};
+use plimsoll_driver::record::RunRecord;
 
 /// The runs of one incident with one configuration. The fields of `combined` are reachable through `Deref`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -84,7 +85,7 @@ fn conclude<K>(runs: &[CheckedRun<'_, K>], planned: usize) -> (Option<Validity>,
     match (conclusion.valid, unexercised.map(|run| &run.record.outcome)) {
         (Validity::Invalid, _) => (Some(Validity::Invalid), None),
         // Only a first run may reveal the facts that make the later ones pointless.
-        (_, Some(RunEnd::NotApplicable(reason))) => (None, Some(reason.clone())),
+        (_, Some(RunResult::NotApplicable(reason, _))) => (None, Some(reason.clone())),
         (Validity::Unknown, _) => (
             Some(Validity::Unknown),
             conclusion.not_tested.first().map(ToString::to_string),

@@ -12,7 +12,7 @@ use plimsoll_clusters::{ProjectTopic, VolatileData, resolve};
 use plimsoll_engine::usage::{NotApplicable, Unsupported};
 use plimsoll_report::figures::DowntimeFigure;
 use plimsoll_report::{Effect, Outcome, RunSummary};
-use plimsoll_run::{ClusterFacts, FinishedRun, PipelineFacts};
+use plimsoll_run::{ClusterFacts, FinishedRun, PipelineFacts, RunResult};
 use plimsoll_spec::options::{Key, Overrides};
 use plimsoll_spec::scenario::{INCIDENTS, MIRROR_INCIDENTS};
 
@@ -29,7 +29,7 @@ use super::setup::workload;
 use super::thresholds::Thresholds;
 use plimsoll_driver::Header;
 use plimsoll_driver::progress::{self, Pace};
-use plimsoll_driver::record::{RunEnd, for_log};
+use plimsoll_driver::record::for_log;
 use plimsoll_driver::sample_run::run;
 
 fn overrides(line: &str) -> Overrides {
@@ -56,7 +56,7 @@ pub(super) fn manifest(incidents: &[&str]) -> AuditManifest {
 
 fn finished(edit: impl FnOnce(&mut FinishedRun)) -> FinishedRun {
     match run(edit) {
-        RunEnd::Measured(run) => *run,
+        RunResult::Finished(run) => *run,
         other => panic!("{other:?}"),
     }
 }
@@ -72,25 +72,28 @@ pub(super) fn volatile_data(is_on_anonymous_volumes: bool) -> BTreeMap<String, V
     [("a".to_owned(), data)].into()
 }
 
-pub(super) fn losing(count: u64) -> RunEnd {
+pub(super) fn losing(count: u64) -> RunResult {
     run(|run| run.totals.lost_acked = Some(count))
 }
 
 /// Returns a run that violates a guarantee. Without `bugs`, its configuration explains that.
-pub(super) fn with_bugs(bugs: &[Anomaly]) -> RunEnd {
+pub(super) fn with_bugs(bugs: &[Anomaly]) -> RunResult {
     run(|run| {
         (run.valid, run.totals.lost_acked) = (Some(Validity::Invalid), Some(1));
         run.suspected_bugs = bugs.iter().copied().collect();
     })
 }
 
-pub(super) fn audit(manifest: &AuditManifest, outcome: impl Fn(&RunKey) -> RunEnd) -> AuditResult {
+pub(super) fn audit(
+    manifest: &AuditManifest,
+    outcome: impl Fn(&RunKey) -> RunResult,
+) -> AuditResult {
     audit_with_progress(manifest, outcome).0
 }
 
 fn audit_with_progress(
     manifest: &AuditManifest,
-    outcome: impl Fn(&RunKey) -> RunEnd,
+    outcome: impl Fn(&RunKey) -> RunResult,
 ) -> (AuditResult, Vec<String>) {
     let (mut records, mut lines) = (Vec::new(), Vec::new());
     loop {
@@ -178,15 +181,21 @@ fn an_incident_does_not_apply_if_the_control_runs_lack_what_it_acts_on() {
 fn an_incident_without_a_conclusive_run_never_counts_as_survived() {
     let manifest = manifest(&["broker-crash", "long-pause"]);
     for (outcome, valid) in [
-        (RunEnd::Error("no Java".to_owned()), Validity::Unknown),
+        (
+            RunResult::Failed("no Java".to_owned(), Vec::new()),
+            Validity::Unknown,
+        ),
         (
             run(|run| run.valid = Some(Validity::Unknown)),
             Validity::Unknown,
         ),
         (run(|run| run.totals.faults = Some(0)), Validity::Unknown),
-        (RunEnd::Unsupported("no lab".to_owned()), Validity::Unknown),
         (
-            RunEnd::NotApplicable("no racks".to_owned()),
+            RunResult::Unsupported("no lab".to_owned(), Vec::new()),
+            Validity::Unknown,
+        ),
+        (
+            RunResult::NotApplicable("no racks".to_owned(), Vec::new()),
             Validity::Valid,
         ),
     ] {
@@ -201,7 +210,9 @@ fn an_incident_without_a_conclusive_run_never_counts_as_survived() {
         );
         assert!(result.incidents[1].summary.reason.is_some());
     }
-    let nothing = audit(&manifest, |_| RunEnd::NotApplicable(String::new()));
+    let nothing = audit(&manifest, |_| {
+        RunResult::NotApplicable(String::new(), Vec::new())
+    });
     assert_eq!(nothing.valid, Validity::Unknown);
     assert_eq!(evaluate(&manifest, None, &[]).valid, Validity::Unknown);
 }
@@ -252,7 +263,7 @@ fn a_known_failure_does_not_stand_in_for_the_other_runs() {
     assert_eq!(audit(&manifest, |_| losing(31)).valid, Validity::Valid);
     let result = audit(&manifest, |key| match key.number {
         0 => losing(31),
-        _ => RunEnd::Error("no Java".to_owned()),
+        _ => RunResult::Failed("no Java".to_owned(), Vec::new()),
     });
     assert_eq!(result.valid, Validity::Unknown);
 }
@@ -443,7 +454,7 @@ fn only_a_regression_from_the_baseline_fails_an_audit() {
         reruns: false,
         ..manifest(&["long-pause", "power-outage"])
     };
-    let with = |pause: RunEnd, outage: RunEnd| {
+    let with = |pause: RunResult, outage: RunResult| {
         move |key: &RunKey| {
             if key.incident == "long-pause" {
                 pause.clone()
@@ -480,14 +491,18 @@ fn only_a_regression_from_the_baseline_fails_an_audit() {
             Validity::Invalid,
         ),
         (
-            RunEnd::NotApplicable(String::new()),
+            RunResult::NotApplicable(String::new(), Vec::new()),
             losing(0),
             Validity::Invalid,
         ),
-        (RunEnd::Error(String::new()), losing(0), Validity::Unknown),
+        (
+            RunResult::Failed(String::new(), Vec::new()),
+            losing(0),
+            Validity::Unknown,
+        ),
         (
             losing(0),
-            RunEnd::Unsupported(String::new()),
+            RunResult::Unsupported(String::new(), Vec::new()),
             Validity::Unknown,
         ),
     ] {
@@ -632,7 +647,7 @@ fn a_baseline_does_not_permit_a_threshold_that_it_would_have_met() {
 }
 
 /// Returns how `now` is worse than a baseline of `before`. Each has its own limits.
-fn regression(before: (&RunEnd, Thresholds), now: (&RunEnd, Thresholds)) -> Option<String> {
+fn regression(before: (&RunResult, Thresholds), now: (&RunResult, Thresholds)) -> Option<String> {
     let mut manifest = manifest(&["long-pause"]);
     (manifest.reruns, manifest.thresholds) = (false, before.1);
     let known = audit(&manifest, |_| before.0.clone()).incidents.remove(0);
@@ -746,7 +761,7 @@ fn early_commits_prevent_a_pass_until_a_crash_of_any_incident_has_hit_one() {
 }
 
 /// Returns what the driver reads from a valid run with this `backlog_count`, which measured no read downtime.
-fn read_from_verdict(backlog_count: Option<u64>) -> RunEnd {
+fn read_from_verdict(backlog_count: Option<u64>) -> RunResult {
     let mut verdict = ModelVerdict::of(Model::Pipeline);
     verdict.totals.faults = Some(1);
     verdict.totals.unavailable_ms = Some(0);
@@ -759,7 +774,7 @@ fn read_from_verdict(backlog_count: Option<u64>) -> RunEnd {
         ..FinishedRun::default()
     };
     run.figures.write_downtime = Some(DowntimeFigure::Measured { ms: 0 });
-    RunEnd::Measured(Box::new(for_log(run)))
+    RunResult::Finished(Box::new(for_log(run)))
 }
 
 #[test]
@@ -1002,7 +1017,7 @@ fn a_cluster_that_turns_out_to_have_no_sites_gets_one_row_for_them() {
     let mut manifest = manifest(&["broker-crash", "rack-outage", "link-cut", "site-destroyed"]);
     let outcome = |key: &RunKey| match key.incident.as_str() {
         "broker-crash" => losing(0),
-        _ => RunEnd::NotApplicable(String::new()),
+        _ => RunResult::NotApplicable(String::new(), Vec::new()),
     };
     assert_eq!(audit(&manifest, outcome).count(None), 1);
     manifest.are_required = true;

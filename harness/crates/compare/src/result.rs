@@ -23,7 +23,6 @@ use super::speed::Speed;
 use plimsoll_audit::summary::IncidentSummary;
 use plimsoll_audit::thresholds::{FailureKind, Thresholds};
 use plimsoll_driver::exit_code;
-use plimsoll_driver::record::RunEnd;
 
 /// The runs of one configuration under one incident. docs/reference/compare.md describes the fields.
 #[derive(Debug, Serialize)]
@@ -88,7 +87,7 @@ impl ConfigurationResult {
             Option::<Vec<_>>::from_iter(downtimes.map(|figure| Some((figure.ms()?, 1))));
         let errors = records
             .iter()
-            .filter(|record| matches!(record.outcome, RunEnd::Error(_)));
+            .filter(|record| record.outcome.failure().is_some());
         let summary = IncidentSummary::new(records, 1, &Thresholds::default());
         Self {
             label: label.to_owned(),
@@ -436,9 +435,7 @@ fn speeds(comparison: &Comparison, loads: &[&CompareRecord]) -> Vec<Speed> {
 
 /// Names the run and says why the harness failed in it, if it did.
 fn failure(comparison: &Comparison, record: &CompareRecord) -> Option<String> {
-    let RunEnd::Error(reason) = &record.outcome else {
-        return None;
-    };
+    let reason = record.outcome.failure()?;
     let label = &comparison.configurations[record.key.configuration].label;
     let kind = text_if(record.key.is_load(), "load run with ");
     Some(format!("{kind}{label}, seed {}: {reason}", record.key.seed))

@@ -13,12 +13,11 @@ use plimsoll_checkers::quantile;
 use plimsoll_console::numbers::{count, duration_ms};
 use plimsoll_console::text::{join, text_if};
 use plimsoll_report::Outcome;
-use plimsoll_run::SpeedSample;
+use plimsoll_run::{RunResult, SpeedSample};
 use serde::Serialize;
 
 use super::manifest::CompareRecord;
 use plimsoll_audit::cost::{NOISE_SHARE_MIN, RUNS_MIN, exceeds_noise, range};
-use plimsoll_driver::record::RunEnd;
 
 /// What a load run measures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -275,9 +274,13 @@ pub(crate) fn ranges_differ(a: [f64; 2], b: [f64; 2], samples: usize) -> bool {
 /// Says why a load run shows no speed. Only one that passed is known to have stored what it acknowledged.
 fn obstacle(record: &CompareRecord) -> Option<String> {
     let run = match &record.outcome {
-        RunEnd::Measured(run) => run,
-        RunEnd::NotApplicable(reason) | RunEnd::Unsupported(reason) => return Some(reason.clone()),
-        RunEnd::Error(_) => return Some("the harness failed in the load run".to_owned()),
+        RunResult::Finished(run) => run,
+        RunResult::NotApplicable(reason, _) | RunResult::Unsupported(reason, _) => {
+            return Some(reason.clone());
+        }
+        RunResult::Usage(..) | RunResult::Failed(..) => {
+            return Some("the harness failed in the load run".to_owned());
+        }
     };
     if run.result != Outcome::Passed {
         let reason = run.reason.clone().unwrap_or_else(|| run.result.to_string());

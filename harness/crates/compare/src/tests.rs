@@ -7,7 +7,7 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_report::document::Document;
 use plimsoll_report::figures::{DowntimeFigure, LossFigure};
 use plimsoll_report::{Effect, Outcome, render};
-use plimsoll_run::{FinishedRun, Situation, SpeedSample, can_share_cluster};
+use plimsoll_run::{FinishedRun, RunResult, Situation, SpeedSample, can_share_cluster};
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::Acks;
 
@@ -18,7 +18,6 @@ use super::output::{csv_table, to_json};
 use super::plan::ComparePlan;
 use super::result::{ComparisonResult, ConfigurationResult};
 use super::speed::{Measure, Speed};
-use plimsoll_driver::record::RunEnd;
 use plimsoll_driver::sample_run::run;
 use plimsoll_driver::{Header, Medium, RunPlan};
 
@@ -64,7 +63,7 @@ fn specs(line: &str) -> Vec<(RunKey, RunSpec)> {
     plan.missing(&[]).into_iter().map(resolve).collect()
 }
 
-fn record(key: RunKey, outcome: RunEnd) -> CompareRecord {
+fn record(key: RunKey, outcome: RunResult) -> CompareRecord {
     CompareRecord {
         key,
         run_dir: None,
@@ -85,14 +84,14 @@ fn stall(run: &mut FinishedRun) {
     run.result = Outcome::Permitted(Effect::Outage);
 }
 
-fn violation() -> RunEnd {
+fn violation() -> RunResult {
     run(|run| {
         (run.valid, run.totals.lost_acked) = (Some(Validity::Invalid), Some(7));
         run.result = Outcome::Forbidden(Effect::Loss);
     })
 }
 
-fn unread() -> RunEnd {
+fn unread() -> RunResult {
     run(|run| {
         (run.valid, run.totals.lost_acked) = (Some(Validity::Unknown), None);
         run.result = Outcome::Inconclusive;
@@ -100,7 +99,7 @@ fn unread() -> RunEnd {
 }
 
 /// Returns a load run of 12 producers whose samples have these median latencies.
-fn load_run(medians_ms: &[f64]) -> RunEnd {
+fn load_run(medians_ms: &[f64]) -> RunResult {
     let sample = |&median_ms: &f64| SpeedSample {
         median_ms,
         p99_ms: None,
@@ -111,7 +110,7 @@ fn load_run(medians_ms: &[f64]) -> RunEnd {
 
 /// Returns the exit code and the Markdown report of a comparison whose runs with faults have these
 /// outcomes.
-fn compare(line: &str, outcome: impl Fn(&RunKey) -> RunEnd) -> (Exit, String) {
+fn compare(line: &str, outcome: impl Fn(&RunKey) -> RunResult) -> (Exit, String) {
     compare_all(line, |key| {
         if key.is_load() {
             load_run(&[1.0])
@@ -122,12 +121,12 @@ fn compare(line: &str, outcome: impl Fn(&RunKey) -> RunEnd) -> (Exit, String) {
 }
 
 /// The same, with the outcomes of the load runs too.
-fn compare_all(line: &str, outcome: impl Fn(&RunKey) -> RunEnd) -> (Exit, String) {
+fn compare_all(line: &str, outcome: impl Fn(&RunKey) -> RunResult) -> (Exit, String) {
     let (exit, document) = report(line, Medium::Markdown, outcome);
     (exit, render::markdown(&document))
 }
 
-fn report(line: &str, medium: Medium, outcome: impl Fn(&RunKey) -> RunEnd) -> (Exit, Document) {
+fn report(line: &str, medium: Medium, outcome: impl Fn(&RunKey) -> RunResult) -> (Exit, Document) {
     inspect(line, outcome, |result| {
         (result.exit, result.document(medium))
     })
@@ -135,7 +134,7 @@ fn report(line: &str, medium: Medium, outcome: impl Fn(&RunKey) -> RunEnd) -> (E
 
 fn inspect<T>(
     line: &str,
-    outcome: impl Fn(&RunKey) -> RunEnd,
+    outcome: impl Fn(&RunKey) -> RunResult,
     read: impl FnOnce(&ComparisonResult<'_>) -> T,
 ) -> T {
     let manifest = manifest(line);
@@ -312,9 +311,18 @@ fn a_result_marks_what_is_not_a_plain_measurement() {
             run(stall),
             "outage, permitted; 0 of 100 lost, downtime until healed",
         ),
-        (RunEnd::Error(String::new()), "harness failed"),
-        (RunEnd::NotApplicable(String::new()), "not applicable"),
-        (RunEnd::Unsupported(String::new()), "inconclusive"),
+        (
+            RunResult::Failed(String::new(), Vec::new()),
+            "harness failed",
+        ),
+        (
+            RunResult::NotApplicable(String::new(), Vec::new()),
+            "not applicable",
+        ),
+        (
+            RunResult::Unsupported(String::new(), Vec::new()),
+            "inconclusive",
+        ),
     ] {
         let key = RunKey {
             configuration: 0,
@@ -330,7 +338,7 @@ fn a_result_marks_what_is_not_a_plain_measurement() {
 }
 
 /// Of the five plain configurations, only the fourth neither loses records nor stops.
-fn plain_outcome(key: &RunKey) -> RunEnd {
+fn plain_outcome(key: &RunKey) -> RunResult {
     if key.is_load() {
         let ms = [0.0, 0.4, 1.1, 1.12, 1.14][key.configuration];
         return load_run(&[ms, 1.1 * ms, 1.2 * ms]);
@@ -676,7 +684,9 @@ fn one_replica_does_not_look_safe_and_less_downtime_is_no_cost() {
     let (_, text) = compare(
         "replication-factor=1 replication-factor=3 min-insync=1",
         |key| match (key.configuration, key.incident.as_deref()) {
-            (0, Some("forced-election")) => RunEnd::NotApplicable("no followers".to_owned()),
+            (0, Some("forced-election")) => {
+                RunResult::NotApplicable("no followers".to_owned(), Vec::new())
+            }
             (0, _) => run(|run| {
                 stall(run);
                 run.facts.replication_factor = 1;
@@ -841,7 +851,7 @@ fn a_load_run_counts_only_if_it_has_a_violation_or_the_harness_failed() {
             "in the load run with retries=1",
         ),
         (
-            RunEnd::Error("no Java".to_owned()),
+            RunResult::Failed("no Java".to_owned(), Vec::new()),
             Exit::HarnessFailure,
             "Harness failed: 1 run",
         ),
@@ -886,8 +896,14 @@ fn a_setting_is_exercised_only_if_every_value_met_its_situation() {
 fn runs_without_a_definite_verdict_support_no_conclusion() {
     for (outcome, expected) in [
         (unread(), Exit::Unknown),
-        (RunEnd::Error("no Java".to_owned()), Exit::HarnessFailure),
-        (RunEnd::NotApplicable("no racks".to_owned()), Exit::Unknown),
+        (
+            RunResult::Failed("no Java".to_owned(), Vec::new()),
+            Exit::HarnessFailure,
+        ),
+        (
+            RunResult::NotApplicable("no racks".to_owned(), Vec::new()),
+            Exit::Unknown,
+        ),
     ] {
         let (exit, text) = compare("retries=0 retries=1", |key| match key.configuration {
             0 => run(|run| lose(run, 7)),
@@ -975,13 +991,13 @@ fn compose_files_are_layouts_only_if_all_have_racks() {
 }
 
 /// The first layout loses records, and no writes resume in its site `west`. The second has no rack outage.
-fn site_outcome(key: &RunKey) -> RunEnd {
+fn site_outcome(key: &RunKey) -> RunResult {
     let is_first = key.configuration == 0;
     let Some(incident) = key.incident.as_deref() else {
         return load_run(&[if is_first { 41.0 } else { 1.5 }]);
     };
     if incident == "rack-outage" && !is_first {
-        return RunEnd::NotApplicable("it has a mirror".to_owned());
+        return RunResult::NotApplicable("it has a mirror".to_owned(), Vec::new());
     }
     let writes = |resumes: bool| SiteWrites {
         fault_ms: 20_000,
@@ -1038,7 +1054,7 @@ fn layouts_have_their_latency_loss_downtime_and_recovery_times() {
 }
 
 /// Returns a run that destroyed a site, after which writes resumed in `resumed_ms`.
-fn destruction(lost: u64, downtime_ms: u64, resumed_ms: u64) -> RunEnd {
+fn destruction(lost: u64, downtime_ms: u64, resumed_ms: u64) -> RunResult {
     run(|run| {
         lose(run, lost);
         run.totals.unavailable_ms = Some(downtime_ms);
@@ -1054,7 +1070,7 @@ fn destruction(lost: u64, downtime_ms: u64, resumed_ms: u64) -> RunEnd {
 }
 
 /// Returns a run in which a mirror's primary was destroyed, and `lost` records were in flight.
-fn failover(lost: u64) -> RunEnd {
+fn failover(lost: u64) -> RunResult {
     run(|run| {
         lose(run, lost);
         run.totals.unavailable_ms = Some(7);
@@ -1068,7 +1084,7 @@ fn failover(lost: u64) -> RunEnd {
 
 /// Returns the report of three sites that lose nothing, and of another layout whose `site-destroyed`
 /// has this `outcome`.
-fn compare_with_three_sites(layout: &str, outcome: &RunEnd) -> String {
+fn compare_with_three_sites(layout: &str, outcome: &RunResult) -> String {
     let (_, text) = compare(&format!("{THREE_SITES} {layout}"), |key| {
         match (key.incident.as_deref(), key.configuration) {
             (Some("site-destroyed"), 0) => destruction(0, 18_300, 5000),
@@ -1127,7 +1143,10 @@ fn a_mirror_that_had_nothing_in_flight_does_not_look_safe() {
 
 #[test]
 fn a_layout_that_was_not_tested_supports_no_headline() {
-    for outcome in [RunEnd::NotApplicable("no racks".to_owned()), unread()] {
+    for outcome in [
+        RunResult::NotApplicable("no racks".to_owned(), Vec::new()),
+        unread(),
+    ] {
         let line = format!("{STRETCH} {THREE_SITES}");
         let (exit, text) = compare(&line, |key| match key.configuration {
             0 => site_outcome(key),

@@ -15,7 +15,7 @@ use super::directory::CampaignDir;
 use super::manifest::{Manifest, millis};
 use super::pool::{Pool, Strategy};
 use super::progress::{self, Pace, PlanProgress};
-use super::record::{RunEnd, RunRecord, for_log};
+use super::record::{RunRecord, for_log};
 use super::room::Room;
 
 /// If this many runs fail before any has a verdict, the cause is the setup and not the run.
@@ -49,8 +49,8 @@ pub trait RunPlan: Sync {
     fn progress(&self) -> &dyn PlanProgress<Self::Key>;
 
     /// Rejects the measurements of a run that did not test what `key` asked for.
-    fn check(&self, _key: &Self::Key, run: FinishedRun) -> RunEnd {
-        RunEnd::Measured(Box::new(run))
+    fn check(&self, _key: &Self::Key, run: FinishedRun) -> RunResult {
+        RunResult::Finished(Box::new(run))
     }
 }
 
@@ -322,13 +322,11 @@ where
         bail!("no run could be started: {reason}")
     }
 
-    /// Any error leaves the result inconclusive, unless it says that the run does not apply.
-    fn outcome(&self, key: &P::Key, result: RunResult) -> RunEnd {
+    /// Returns `result` as the log keeps it.
+    fn outcome(&self, key: &P::Key, result: RunResult) -> RunResult {
         match result {
             RunResult::Finished(run) => self.plan.check(key, for_log(*run)),
-            RunResult::NotApplicable(reason, _) => RunEnd::NotApplicable(reason),
-            RunResult::Unsupported(reason, _) => RunEnd::Unsupported(reason),
-            RunResult::Usage(reason, _) | RunResult::Failed(reason, _) => RunEnd::Error(reason),
+            without_verdict => without_verdict,
         }
     }
 }

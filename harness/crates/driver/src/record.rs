@@ -2,7 +2,7 @@
 
 use plimsoll_report::figures::DowntimeFigure;
 use plimsoll_report::{Effect, Outcome};
-use plimsoll_run::FinishedRun;
+use plimsoll_run::{FinishedRun, RunResult};
 use serde::{Deserialize, Serialize};
 
 /// One line of the log. `K` is the identity of a run.
@@ -16,25 +16,25 @@ pub struct RunRecord<K> {
     /// The time since the previous run ended, which includes starting a cluster.
     pub wall_ms: u64,
     /// Its measurements, or why it has none.
-    pub outcome: RunEnd,
+    pub outcome: RunResult,
 }
 
 impl<K> RunRecord<K> {
     /// Returns the measurements, if the run reached a verdict.
     pub fn finished(&self) -> Option<&FinishedRun> {
         match &self.outcome {
-            RunEnd::Measured(run) => Some(run),
-            RunEnd::NotApplicable(_) | RunEnd::Unsupported(_) | RunEnd::Error(_) => None,
+            RunResult::Finished(run) => Some(run),
+            _ => None,
         }
     }
 
     /// Returns the result of the run.
     pub fn result(&self) -> Outcome {
         match &self.outcome {
-            RunEnd::Measured(run) => run.result,
-            RunEnd::NotApplicable(_) => Outcome::NotApplicable,
-            RunEnd::Unsupported(_) => Outcome::Inconclusive,
-            RunEnd::Error(_) => Outcome::HarnessFailed,
+            RunResult::Finished(run) => run.result,
+            RunResult::NotApplicable(..) => Outcome::NotApplicable,
+            RunResult::Unsupported(..) => Outcome::Inconclusive,
+            RunResult::Usage(..) | RunResult::Failed(..) => Outcome::HarnessFailed,
         }
     }
 
@@ -47,23 +47,9 @@ impl<K> RunRecord<K> {
     pub fn is_refused(&self) -> bool {
         matches!(
             self.outcome,
-            RunEnd::NotApplicable(_) | RunEnd::Unsupported(_)
+            RunResult::NotApplicable(..) | RunResult::Unsupported(..)
         )
     }
-}
-
-/// How a run ended.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum RunEnd {
-    /// The run reached a verdict.
-    Measured(Box<FinishedRun>),
-    /// The incident does not apply to the setup, for this reason.
-    NotApplicable(String),
-    /// The incident applies, but cannot be injected into the setup, for this reason.
-    Unsupported(String),
-    /// The harness failed, for this reason.
-    Error(String),
 }
 
 /// Returns what the log keeps of `run`, as an audit or a comparison reads it.

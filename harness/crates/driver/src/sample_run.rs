@@ -3,12 +3,10 @@
 use plimsoll_checkers::{Totals, Validity};
 use plimsoll_report::figures::{DowntimeFigure, LossFigure, Until};
 use plimsoll_report::{Effect, Outcome, RunSummary};
-use plimsoll_run::{ClusterFacts, FinishedRun};
-
-use crate::record::RunEnd;
+use plimsoll_run::{ClusterFacts, FinishedRun, RunResult};
 
 /// Returns a valid run on three brokers with Kafka's default `min.insync.replicas`.
-pub fn run(edit: impl FnOnce(&mut FinishedRun)) -> RunEnd {
+pub fn run(edit: impl FnOnce(&mut FinishedRun)) -> RunResult {
     let mut run = FinishedRun {
         summary: RunSummary {
             result: Outcome::Passed,
@@ -39,7 +37,7 @@ pub fn run(edit: impl FnOnce(&mut FinishedRun)) -> RunEnd {
     if run.result == Outcome::Passed {
         run.result = result_of(&run);
     }
-    RunEnd::Measured(Box::new(run))
+    RunResult::Finished(Box::new(run))
 }
 
 /// Gives `run` the figures of its totals and stalls, unless the test has set others.

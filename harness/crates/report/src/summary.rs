@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::cause::CauseKind;
-use plimsoll_checkers::mirror::MirrorFigures;
+use plimsoll_checkers::mirror::{self, MirrorFigures};
 use plimsoll_checkers::{
     Anomaly, AnyVerdict, Component, Finding, Latency, LogVerdict, NotTested, RecordsAtRisk,
     SiteMeasures, Totals, Validity,
@@ -120,10 +120,7 @@ impl RunSummary {
         };
         match verdict {
             AnyVerdict::Log(log) => summary.add_log(log),
-            AnyVerdict::Model(model) => {
-                let mirror = model.details.get("mirror");
-                summary.mirror = mirror.and_then(|json| MirrorFigures::deserialize(json).ok());
-            }
+            AnyVerdict::Model(model) => summary.mirror = mirror::figures_of(model),
             AnyVerdict::KeyValue(_) => {}
         }
         summary
@@ -283,6 +280,8 @@ fn reordered(verdict: &AnyVerdict) -> Option<u64> {
 mod tests {
     use plimsoll_checkers::Permitted;
 
+    use plimsoll_checkers::Reason;
+
     use super::*;
     use crate::figures::DowntimeFigure;
 
@@ -310,12 +309,18 @@ mod tests {
     #[test]
     fn an_inconclusive_summary_has_all_reasons_and_the_first_apart() {
         let mut verdict = AnyVerdict::from_findings("mine", 1, []);
-        verdict.add_not_tested("not settled");
-        verdict.add_not_tested("no final read");
+        verdict.add_not_tested(Reason::TruncatedHistory);
+        verdict.add_not_tested(Reason::NoFinalReads);
         let summary = RunSummary::of_verdict(&verdict, Outcome::Inconclusive);
         assert!(summary.is_inconclusive());
-        assert_eq!(summary.reason.unwrap(), "not settled; no final read");
-        assert_eq!(summary.not_tested.unwrap().missing, "not settled");
+        assert_eq!(
+            summary.reason.unwrap(),
+            "the history is truncated; the run ended before its final reads"
+        );
+        assert_eq!(
+            summary.not_tested.unwrap().missing,
+            "the history is truncated"
+        );
     }
 
     #[test]

@@ -42,6 +42,8 @@ pub struct FinishedRun {
     pub headline: String,
     /// The cause that the report gives. Only for display.
     pub cause: String,
+    /// What the report says happened to the records of a log. Only for display.
+    pub narrative: String,
     /// The system with its settings, as the report names it.
     pub tested_system: TestedSystem,
     /// The system's version. Empty if it is unknown.
@@ -132,6 +134,7 @@ impl FinishedRun {
             dir: run.record.dir.path().to_owned(),
             headline: report.headline(),
             cause: report.cause(),
+            narrative: report.narrative(),
             tested_system: report.tested_system(),
             system_version: run.cluster.system.version.clone(),
             upgrade_version: upgrade.map(|upgrade| upgrade.version.clone()),

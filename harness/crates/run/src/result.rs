@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::finished::FinishedRun;
 
 /// How one test ended. An error has its reason and the names of its [`Culprits`], if they are known.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RunResult {
     /// The test has a verdict.
@@ -54,6 +54,14 @@ impl RunResult {
             _ => None,
         };
         reason.map_or(self, |reason| Self::Usage(reason, Vec::new()))
+    }
+
+    /// Returns why the test could not be carried out, unless it finished or the subject refused it.
+    pub fn failure(&self) -> Option<&str> {
+        match self {
+            Self::Usage(reason, _) | Self::Failed(reason, _) => Some(reason),
+            Self::Finished(_) | Self::Unsupported(..) | Self::NotApplicable(..) => None,
+        }
     }
 
     /// Returns the results of a finished test.

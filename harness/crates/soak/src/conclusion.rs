@@ -137,43 +137,47 @@ fn inconclusive_runs(ledger: &Ledger) -> Vec<NotTested> {
 fn untested_configuration(name: &str, ledger: &Ledger) -> NotTested {
     let mut runs = ledger.inconclusive.iter();
     let last = runs.rfind(|record| record.configuration == name);
-    with_reason_of(last, &format!("no run of \"{name}\" was conclusive"))
+    with_reason_of(last, |reason| Reason::NoConclusiveRun {
+        configuration: name.to_owned(),
+        reason,
+    })
 }
 
 /// Long runs are also counted by themselves, because far more tiny runs would hide that they test nothing.
 fn mostly_inconclusive(ledger: &Ledger) -> Option<NotTested> {
-    if let Some(missing) = describe_inconclusive(ledger.total.outcomes, "runs") {
-        return Some(with_reason_of(ledger.inconclusive.back(), &missing));
-    }
-    let missing = describe_inconclusive(ledger.long_runs, "long runs")?;
-    let last = ledger.inconclusive.iter().rfind(|record| !record.is_tiny);
-    Some(with_reason_of(last, &missing))
+    let last = ledger.inconclusive.back();
+    let last_long = ledger.inconclusive.iter().rfind(|record| !record.is_tiny);
+    too_many_inconclusive(ledger.total.outcomes, "runs", last)
+        .or_else(|| too_many_inconclusive(ledger.long_runs, "long runs", last_long))
 }
 
-/// Says how many of these `runs` were not conclusive, if they are too many for a pass.
-fn describe_inconclusive(outcomes: Outcomes, runs: &str) -> Option<String> {
+/// Reports these `runs` if too many of them were not conclusive. `last` is the most recent such run.
+fn too_many_inconclusive(
+    outcomes: Outcomes,
+    runs: &'static str,
+    last: Option<&SoakRun>,
+) -> Option<NotTested> {
     let conclusive = outcomes.conclusive();
     let others = outcomes.runs.saturating_sub(conclusive);
     if conclusive == 0 || others < conclusive.max(INCONCLUSIVE_RUNS_MIN) {
         return None;
     }
-    Some(format!(
-        "{} of {} {runs} were not conclusive",
-        count(others),
-        count(outcomes.runs)
-    ))
+    Some(with_reason_of(last, |reason| {
+        Reason::ManyInconclusiveRuns {
+            inconclusive: count(others),
+            total: count(outcomes.runs),
+            runs,
+            reason,
+        }
+    }))
 }
 
-/// Adds the main reason of an inconclusive `run` to what is `missing`, and takes its recommendation.
-fn with_reason_of(run: Option<&SoakRun>, missing: &str) -> NotTested {
+/// Passes the main reason of an inconclusive `run` to `of_soak`, and prefers that run's recommendation.
+fn with_reason_of(run: Option<&SoakRun>, of_soak: impl FnOnce(String) -> Reason) -> NotTested {
     let reason = run.map_or("", SoakRun::main_reason);
     let reason = text_if(!reason.is_empty(), format!(" ({reason})"));
+    let mut not_tested = NotTested::from(of_soak(reason));
     let recommendation = run.and_then(|run| run.not_tested.as_ref()?.recommendation.as_deref());
-    let mut not_tested: NotTested = Reason::InconclusiveRuns {
-        missing: missing.to_owned(),
-        reason,
-    }
-    .into();
     if let Some(recommendation) = recommendation {
         not_tested.recommendation = Some(recommendation.to_owned());
     }

@@ -56,8 +56,7 @@ impl Evidence {
     ) -> Self {
         let dir = run.client.as_ref().map(|client| run.dir.join(&client.logs));
         let logs = ClientLogs::new(dir.as_deref());
-        let narrative = run.verdict["loss_report"]["narrative"].as_str();
-        let decision = join([run.headline.as_str(), narrative.unwrap_or_default()], " ");
+        let decision = join([&run.headline, &run.narrative], " ");
         let loss = permitted_loss(verdict);
         let mut evidence = Self {
             loss_cause: loss.and_then(|finding| finding.cause.kind.known()),

@@ -252,7 +252,7 @@ reasons! {
     KeysOutOfBudget { steps: u64, undecided: usize, keys: usize }
         => "the search budget ran out after {steps} steps with {undecided} of {keys} keys unchecked; raise it, or check a shorter history";
     OnKey { key: String, reason: Box<Reason> } => "on key {key}, {reason}";
-    InconclusiveKeys { count: usize, first: String }
+    InconclusiveKeys { count: usize, first: Box<Reason> }
         => "{count} keys are inconclusive, starting with {first}";
     ViolationTooLarge
         => "a likely violation involves too many operations to be confirmed; test again with fewer clients or a shorter run";
@@ -271,6 +271,10 @@ reasons! {
         => "{checker}: progress stopped ({anomaly})";
     NothingExamined { checker: String } => "{checker}: no operation was examined";
     CustomChecker { checker: String, reason: String } => "{checker}: {reason}";
+
+    // Parts of a verdict that have a verdict of their own.
+    InOutputTopic { topic: String, missing: String } => "in output topic {topic}, {missing}";
+    InconclusiveKey { key: String, reason: String } => "key {key}: {reason}";
 
     // Audits and comparisons.
     UnknownTopics { problem: String }
@@ -312,8 +316,11 @@ reasons! {
     BusyMachine { runs: String }
         => "the machine may be too busy: in {runs}, the cluster lost a leader and stalled although no fault was injected",
         fix "Lower --jobs, or use a machine with more idle cores";
-    InconclusiveRuns { missing: String, reason: String }
-        => "{missing}{reason}",
+    NoConclusiveRun { configuration: String, reason: String }
+        => "no run of \"{configuration}\" was conclusive{reason}",
+        fix "Remove the cause, or resume the soak with more runs";
+    ManyInconclusiveRuns { inconclusive: String, total: String, runs: &'static str, reason: String }
+        => "{inconclusive} of {total} {runs} were not conclusive{reason}",
         fix "Remove the cause, or resume the soak with more runs";
     RefusedProfiles { names: String, reason: String }
         => "these profiles could not run: {names} ({reason})",

@@ -35,6 +35,10 @@ struct Row {
     title: Option<&'static str>,
     /// See [`Anomaly::incident_phrase`].
     incident_phrase: Option<&'static str>,
+    /// See [`Anomaly::seen_in`].
+    seen: &'static str,
+    /// See [`Anomaly::suspected_in`].
+    suspected: &'static str,
 }
 
 impl Row {
@@ -46,6 +50,8 @@ impl Row {
         root_rank: None,
         title: None,
         incident_phrase: None,
+        seen: "There is a finding in {topics}.",
+        suspected: "There may be a finding in {topics}.",
     };
 
     const fn new(family: Family, description: &'static str) -> Self {
@@ -83,6 +89,14 @@ impl Row {
             incident_phrase: Some(phrase),
             ..self
         }
+    }
+
+    const fn seen(self, seen: &'static str) -> Self {
+        Self { seen, ..self }
+    }
+
+    const fn suspected(self, suspected: &'static str) -> Self {
+        Self { suspected, ..self }
     }
 }
 
@@ -128,6 +142,16 @@ impl Anomaly {
     /// Completes a sentence such as "2 of 9 incidents ...", if its [`Effect`] says too little.
     pub fn incident_phrase(self) -> Option<&'static str> {
         self.row().incident_phrase
+    }
+
+    /// Returns the sentence with which a watch reports that it happened to a list of `topics`.
+    pub fn seen_in(self, topics: &str) -> String {
+        self.row().seen.replace("{topics}", topics)
+    }
+
+    /// Like [`Self::seen_in`], for a watch that cannot tell whether it happened.
+    pub fn suspected_in(self, topics: &str) -> String {
+        self.row().suspected.replace("{topics}", topics)
     }
 }
 

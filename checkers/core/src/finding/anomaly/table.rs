@@ -171,33 +171,61 @@ table! {
         /// Topics that a watch follows without reading their records. The worst anomaly is first.
         WatchedTopics {
             /// A broker returned from an outage without any topic, and the others agree.
-            VanishedTopic.effect(Effect::Loss);
+            VanishedTopic
+                .effect(Effect::Loss)
+                .seen("Every topic is gone: {topics}.");
             /// The log of another topic was truncated below its earlier high watermark.
-            LogTruncation.effect(Effect::Loss);
+            LogTruncation
+                .effect(Effect::Loss)
+                .seen("Committed records were lost in {topics}.");
             /// Records were removed before a group had committed them.
-            UnreadRecords.effect(Effect::Loss);
+            UnreadRecords
+                .effect(Effect::Loss)
+                .seen("Records that a group had not read were removed from {topics}.")
+                .suspected("Records may have been removed before a group read them in {topics}.");
             /// A deletion or a change of settings removed compacted records, or records that no group read.
-            RemovedRecords.effect(Effect::Loss);
+            RemovedRecords
+                .effect(Effect::Loss)
+                .seen("Records were deleted from {topics}.")
+                .suspected("Compaction may remove records from {topics}.");
             /// A group was moved past records that it had not read.
-            ForwardReset.effect(Effect::Loss);
+            ForwardReset
+                .effect(Effect::Loss)
+                .seen("A group was moved past unread records of {topics}.")
+                .suspected("A group may have been moved past unread records of {topics}.");
             /// Records were written to a new partition before a group was assigned it.
-            LateAssignment;
+            LateAssignment
+                .suspected("A group may have skipped the start of new partitions of {topics}. Check its consumers' auto.offset.reset: they skip these records with latest, which is the default, and read them with earliest.");
             /// A partition of another topic could not take writes.
-            WriteOutage.effect(Effect::Outage);
+            WriteOutage
+                .effect(Effect::Outage)
+                .seen("No writes were possible to {topics}.")
+                .suspected("No writes were possible from the watch's machine to {topics}.");
             /// A topic stopped getting records when it was changed to accept less.
-            RefusedWrites.effect(Effect::Outage);
+            RefusedWrites
+                .effect(Effect::Outage)
+                .suspected("A change of settings may have stopped the writes to {topics}.");
             /// A group with members stopped committing, although records were waiting.
-            StalledGroup.effect(Effect::Outage);
+            StalledGroup
+                .effect(Effect::Outage)
+                .seen("An open transaction keeps a group from reading {topics}.")
+                .suspected("A group has stopped committing, and may be stuck, in {topics}.");
             /// A group was moved back.
-            BackwardReset.effect(Effect::Duplicates);
+            BackwardReset
+                .effect(Effect::Duplicates)
+                .seen("A group was moved back, and will repeat records of {topics}.");
             /// The committed offset of a group was deleted, or expired.
-            RemovedOffset;
+            RemovedOffset
+                .seen("A group lost its committed offsets in {topics}.");
             /// A partition of another topic elected a leader from outside the ISR.
-            UncleanElection;
+            UncleanElection
+                .seen("A leader was elected from outside the ISR in {topics}.");
             /// The committed offset of a group is beyond the end of the log.
-            OffsetOutOfLog;
+            OffsetOutOfLog
+                .seen("A group's offset was beyond the end of the log in {topics}.");
             /// A topic was changed so that one restart stops its writes.
-            FragileTopic;
+            FragileTopic
+                .seen("One restart can now stop writes to {topics}.");
         }
 
         /// Mirrors.

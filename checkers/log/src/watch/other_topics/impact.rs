@@ -72,57 +72,12 @@ pub fn summarize(impacts: &[Impact]) -> Vec<String> {
         let subjects = NameList::from_iter(same.iter().map(Impact::describe));
         let (anomaly, subjects) = (same[0].anomaly, first_names(&subjects));
         if same[0].is_unconfirmed {
-            unconfirmed(anomaly, &subjects)
+            anomaly.suspected_in(&subjects)
         } else {
-            format!("{} {subjects}.", opening(anomaly))
+            anomaly.seen_in(&subjects)
         }
     });
     sentences.collect()
-}
-
-/// Says what may have happened to the `subjects`.
-fn unconfirmed(anomaly: Anomaly, subjects: &str) -> String {
-    match anomaly {
-        Anomaly::UnreadRecords => {
-            format!("Records may have been removed before a group read them in {subjects}.")
-        }
-        Anomaly::RemovedRecords => format!("Compaction may remove records from {subjects}."),
-        Anomaly::RefusedWrites => {
-            format!("A change of settings may have stopped the writes to {subjects}.")
-        }
-        Anomaly::StalledGroup => {
-            format!("A group has stopped committing, and may be stuck, in {subjects}.")
-        }
-        Anomaly::ForwardReset => {
-            format!("A group may have been moved past unread records of {subjects}.")
-        }
-        Anomaly::LateAssignment => format!(
-            "A group may have skipped the start of new partitions of {subjects}. Check its consumers' auto.offset.reset: they skip these records with latest, which is the default, and read them with earliest."
-        ),
-        Anomaly::WriteOutage => {
-            format!("No writes were possible from the watch's machine to {subjects}.")
-        }
-        _ => format!("There may be a finding in {subjects}."),
-    }
-}
-
-/// Returns the words that a list of topics completes to a sentence.
-fn opening(anomaly: Anomaly) -> &'static str {
-    match anomaly {
-        Anomaly::VanishedTopic => "Every topic is gone:",
-        Anomaly::LogTruncation => "Committed records were lost in",
-        Anomaly::UnreadRecords => "Records that a group had not read were removed from",
-        Anomaly::RemovedRecords => "Records were deleted from",
-        Anomaly::ForwardReset => "A group was moved past unread records of",
-        Anomaly::WriteOutage => "No writes were possible to",
-        Anomaly::StalledGroup => "An open transaction keeps a group from reading",
-        Anomaly::BackwardReset => "A group was moved back, and will repeat records of",
-        Anomaly::RemovedOffset => "A group lost its committed offsets in",
-        Anomaly::UncleanElection => "A leader was elected from outside the ISR in",
-        Anomaly::OffsetOutOfLog => "A group's offset was beyond the end of the log in",
-        Anomaly::FragileTopic => "One restart can now stop writes to",
-        _ => "There is a finding in",
-    }
 }
 
 impl Impact {

@@ -3,7 +3,7 @@
 use plimsoll_checkers::{LostSite, SideAvailability, SiteWrites, Validity};
 use plimsoll_engine::system::{Site, Sites};
 use plimsoll_report::sites::{MappedNode, MappedSite, SiteMap, SiteRole};
-use plimsoll_run::FinishedRun;
+use plimsoll_run::{FinishedRun, RunResult};
 
 use super::controllers;
 use super::facts::{SiteFacts, SiteNode};
@@ -15,7 +15,6 @@ use crate::change::TRADE_OFF;
 use crate::result::AuditResult;
 use crate::run_key::RunKey;
 use crate::tests::{audit, manifest, recommendation};
-use plimsoll_driver::record::RunEnd;
 use plimsoll_driver::sample_run::run;
 
 const TWO_SITES: &str = "a=n1+n2+c1+c2,b=n3+n4+c3";
@@ -26,7 +25,8 @@ const THREE_SITES: &str = "a=n1+n2,b=n3+n4,c=n5+n6";
 
 /// Returns a valid run in `sites`, whose replicas were not observed.
 fn cluster(sites: &str, replication_factor: u16, min_insync: u16) -> FinishedRun {
-    let (Ok(Sites::List(list)), RunEnd::Measured(mut run)) = (sites.parse::<Sites>(), run(|_| {}))
+    let (Ok(Sites::List(list)), RunResult::Finished(mut run)) =
+        (sites.parse::<Sites>(), run(|_| {}))
     else {
         panic!("invalid sites: {sites}");
     };

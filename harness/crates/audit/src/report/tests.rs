@@ -8,6 +8,7 @@ use plimsoll_checkers::{Anomaly, LostSite, Validity};
 use plimsoll_report::document::Headline;
 use plimsoll_report::figures::DowntimeFigure;
 use plimsoll_report::{Effect, Outcome, render};
+use plimsoll_run::RunResult;
 
 use super::Report;
 use crate::change::Change;
@@ -18,7 +19,6 @@ use crate::result::AuditResult;
 use crate::run_key::{AuditRecord, RunKey};
 use crate::tests::{audit, losing, manifest, volatile_data, with_bugs};
 use plimsoll_driver::Medium;
-use plimsoll_driver::record::RunEnd;
 use plimsoll_driver::sample_run::run;
 
 fn read<T>(manifest: &AuditManifest, result: &AuditResult, part: impl Fn(&Report<'_>) -> T) -> T {
@@ -491,7 +491,7 @@ fn a_feature_level_is_a_command_and_not_a_block_of_comments() {
 }
 
 /// Returns a run of an application that has one violation.
-fn violating(kind: CauseKind, anomaly: Anomaly) -> RunEnd {
+fn violating(kind: CauseKind, anomaly: Anomaly) -> RunResult {
     run(|run| {
         run.valid = Some(Validity::Invalid);
         run.totals.lost_acked = Some(u64::from(anomaly == Anomaly::LostInput));
@@ -643,8 +643,8 @@ fn a_loss_in_an_inconclusive_run_is_not_called_an_outage() {
 fn an_inconclusive_audit_says_why_and_what_to_do() {
     let manifest = manifest(&["broker-crash", "long-pause", "rack-outage"]);
     let result = audit(&manifest, |key| match key.incident.as_str() {
-        "long-pause" => RunEnd::Error("no Java".to_owned()),
-        "rack-outage" => RunEnd::NotApplicable("no racks".to_owned()),
+        "long-pause" => RunResult::Failed("no Java".to_owned(), Vec::new()),
+        "rack-outage" => RunResult::NotApplicable("no racks".to_owned(), Vec::new()),
         _ => losing(0),
     });
     assert_eq!(

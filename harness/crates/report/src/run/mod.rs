@@ -239,6 +239,14 @@ impl<'h> RunReport<'h> {
         document.headline.cause
     }
 
+    /// Returns what happened to the records of a log, in words. It is empty for other workloads.
+    pub fn narrative(&self) -> String {
+        match self.verdict {
+            AnyVerdict::Log(_) => self.losses.narrative.clone(),
+            AnyVerdict::Model(_) | AnyVerdict::KeyValue(_) => String::new(),
+        }
+    }
+
     /// Returns the system that the report names, with its settings.
     pub fn tested_system(&self) -> TestedSystem {
         system::tested(&self.context(Medium::Terminal))

@@ -41,8 +41,7 @@ pub(super) fn lanes(
         .findings()
         .iter()
         .filter(|finding| finding.anomaly == Anomaly::LostInput);
-    let losses =
-        losses.filter_map(|loss| Some((loss.time_ns, loss.details.get("count")?.as_u64()?)));
+    let losses = losses.filter_map(|loss| Some((loss.time_ns, loss.count?)));
     let all = [
         (
             "Consumer lag",
