@@ -151,6 +151,10 @@ impl Incident {
             Needs::Commits | Needs::CommittingMembers if !may_commit => {
                 "the application does not commit its offsets"
             }
+            Needs::OwnProgress if !is_relevant => "the output is not a topic",
+            Needs::OwnOffsets if !is_relevant => {
+                "it requires an input topic, and an output that is not a topic"
+            }
             Needs::OwnProgress | Needs::OwnOffsets if !keeps_own_progress => {
                 "the application commits its offsets, so pre-commit-crash and post-commit-crash take its place"
             }
@@ -168,5 +172,28 @@ impl Incident {
             Needs::Dependency if !is_relevant => "it requires --app-forward or --app-service",
             _ => return None,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_incident_for_another_kind_of_output_does_not_claim_that_the_application_commits() {
+        let reason = |name, line: &str| {
+            let options = line.parse::<Overrides>().unwrap().options();
+            find(name).unwrap().inapplicability(&options, None)
+        };
+        assert_eq!(reason("post-output-crash", "app=x"), None);
+        assert_eq!(
+            reason("post-output-crash", "app=x output-command=y"),
+            Some("the output is not a topic")
+        );
+        assert_eq!(reason("post-fetch-crash", "app=x output-command=y"), None);
+        assert_eq!(
+            reason("post-fetch-crash", "app=x"),
+            Some("it requires an input topic, and an output that is not a topic")
+        );
     }
 }
