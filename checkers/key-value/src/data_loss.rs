@@ -29,7 +29,7 @@ const MARGIN_NS: u64 = DEADLINE_MS * 1_000_000;
 /// The observed causes of a run's findings.
 #[derive(Default)]
 pub(super) struct Failures {
-    /// For each kind of finding, the cause of the one that storage faults permit least.
+    /// For each anomaly and subject, the least permissive of the storage causes of its findings.
     storage: BTreeMap<(Anomaly, Subject), LossCause>,
     /// Whether a write was lost although no primary failed. Only a leaderless store may do that.
     has_loss_without_failover: bool,
@@ -50,7 +50,8 @@ impl Failures {
         let has_primary = timeline.leaders.were_observed() && !store.mode.starts_with("quorum");
         for (index, (subject, finding)) in findings.stored.iter().enumerate() {
             let (from_ns, mut to_ns) = interval(indexed, finding);
-            // A primary orders its writes, so one that accepted a later, surviving write had lost this one.
+            // A primary applies writes in order. If it acknowledged a later write that survived,
+            // this write was already lost by then.
             if has_primary && let Some(overtaken_ns) = findings.overtaken_ns.get(&index) {
                 to_ns = *overtaken_ns;
             }
@@ -93,7 +94,8 @@ impl Failures {
         }
     }
 
-    /// Returns a storage fault that permits findings. One that syncing would not survive comes first.
+    /// Returns a storage fault that permits findings. A fault that can destroy synced data is
+    /// preferred to a power loss.
     pub fn data_loss(&self) -> Option<LossCause> {
         let permitted = self
             .storage
@@ -115,7 +117,8 @@ fn interval(indexed: &HistoryIndex<'_>, finding: &Finding) -> (u64, u64) {
         .span_ns(indexed.history)
         .unwrap_or(0..=0)
         .into_inner();
-    // A counter does not show which adds it lost, and stays short of them for good.
+    // A counter does not show which adds it lost, and its value stays too low afterward. Any fault
+    // since the start of the run can therefore be the cause.
     let first_ns = if indexed.model == Model::Counter {
         0
     } else {

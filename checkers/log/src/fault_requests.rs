@@ -24,7 +24,8 @@ use plimsoll_checkers_core::timeline::{
     FaultWindow, Leaders, PartitionLeaders, Requests, SentRequest, Timeline,
 };
 
-/// The target of a fault that matters without a replica.
+/// The target role of a fault on the controller, which affects clients even if the node has no
+/// replica.
 const CONTROLLER_ROLE: &str = "controller";
 /// The requests to which any broker would give the same response.
 const DISCOVERY: [Api; 4] = [
@@ -53,7 +54,9 @@ pub struct FaultRequests {
     requests: BTreeMap<BTreeSet<String>, u64>,
     /// Whether a client sent any other request to a target, or while a target refused connections.
     has_waiting_client: bool,
-    /// Whether a client had needed a target for such a request by the heal, as it needs its coordinator.
+    /// Whether a client sent a target a request other than Produce or Fetch before the heal, for
+    /// example because the target was its coordinator. Discovery requests count only during the
+    /// fault.
     has_used_target: bool,
     /// Whether the request log may lack some requests.
     is_log_incomplete: bool,
@@ -116,7 +119,8 @@ impl FaultRequests {
         let deleted_after = timeline
             .topics
             .deleted_by_clients(window.end_ns().saturating_add(1));
-        // A gap in the log must not make a test that writes too late look like one that only consumes.
+        // If the request log has gaps, take the topics from the recorded sends. Otherwise a test
+        // that wrote only after the fault could be mistaken for one that only consumes.
         let sent_since_start = if is_log_incomplete {
             written_topics(history, window.from_ns..)
         } else {
@@ -219,7 +223,8 @@ impl FaultRequests {
         Some(first.unless_log_is_incomplete(missed(first)?))
     }
 
-    /// Names a checked topic whose leader this fault hit, and whose deletion then hid what that did.
+    /// Reports a checked topic as not tested if this fault hit one of its leaders and a client
+    /// deleted the topic after the heal. The deletion hides any loss that the fault caused.
     pub fn erased(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<NotTested> {
         let mut topics = self.led.intersection(&self.deleted_after);
         let topic = topics.find(|topic| is_checked(topic))?;
@@ -253,7 +258,8 @@ impl FaultRequests {
         let window = &self.window;
         let description = &window.description;
         let fault = self.describe();
-        // A request fault begins after its first hit, so the last request before it or a retry shows the topic.
+        // The window of a request fault begins only after the first request that it hit. The topic
+        // of that request is taken from the last request before the window, or from a retry.
         if description.effect == FaultEffect::Other {
             let written = &self.sent_since_start | &self.sent_last;
             let is_elsewhere =
@@ -261,7 +267,8 @@ impl FaultRequests {
             return (is_elsewhere && self.fetches.is_empty())
                 .then(|| Reason::OnlyUncheckedWrites { fault }.into());
         }
-        // A node that keeps its memory threatens earlier records only by a failover.
+        // A paused or partitioned node loses no data itself, so earlier records are at risk only in
+        // the partitions that it led, through a failover.
         let threatened = if description.freezes_node() || description.affects_links() {
             &self.led
         } else {

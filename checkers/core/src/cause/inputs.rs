@@ -69,7 +69,8 @@ pub struct LifeEvent {
 pub enum Step {
     /// The input was acknowledged, at this offset of this partition.
     Written(String, i64),
-    /// The same for an input with which this one is to be joined.
+    /// An input with which this one is to be joined was acknowledged, at this offset of this
+    /// partition.
     PartWritten(String, i64),
     /// An input that is not a record of a topic was accepted.
     Accepted,

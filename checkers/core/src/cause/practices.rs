@@ -15,11 +15,11 @@ pub enum Practice {
     Transactions,
     /// It sends offsets to its transactions.
     OffsetsInTransactions,
-    /// It does, and always with the generation of its group (KIP-447).
+    /// It sends offsets to its transactions, always with the generation of its group (KIP-447).
     FencedTransactions,
     /// It sends offsets to its transactions, and commits none in another way.
     CommitsOnlyInTransactions,
-    /// It moves some inputs to a topic in which they end.
+    /// It sets some inputs aside in a dead-letter topic, or in another topic that nothing reads.
     DeadLetters,
 }
 

@@ -96,7 +96,8 @@ impl Conclusion {
         Self::new(has_violation, untested.chain([Coverage::Exercised]))
     }
 
-    /// Returns what was not tested as one text without a final period, if they make the result unknown.
+    /// Returns the entries of `not_tested` as one text without a final period, if the result is
+    /// unknown.
     pub fn reason(&self) -> Option<String> {
         let not_tested = Vec::from_iter(self.not_tested.iter().map(NotTested::to_string));
         (self.valid == Validity::Unknown).then(|| not_tested.join("; "))

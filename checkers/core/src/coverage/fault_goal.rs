@@ -28,7 +28,8 @@ pub struct FaultCoverage {
     pub isr_shrinks: u64,
     /// Changes of any kind in the cluster before the clients stopped.
     pub changes_under_load: u64,
-    /// Whether the clients are the user's own, who also decides when the run ends.
+    /// Whether a proxy recorded the user's own clients. The user then also decides when the run
+    /// ends.
     pub is_from_proxy: bool,
     /// Whether all faults were network faults that met no write.
     pub were_idle: bool,

@@ -70,7 +70,7 @@ pub fn failed_fault_kinds(history: &History) -> Option<NotTested> {
     })
 }
 
-/// Explains what clients asked the built-in broker for in vain, if they did.
+/// Describes the features that clients requested and the built-in broker lacks, if there are any.
 pub fn missing_features(history: &History) -> Option<String> {
     let features = history.observations::<MissingFeature>();
     MissingFeature::explain(&features.map(|(_, feature)| feature).collect())

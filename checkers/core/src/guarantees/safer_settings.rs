@@ -187,7 +187,8 @@ impl Guarantees {
         if settings.unclean_elections {
             proposal.add(SaferSetting::CleanElections);
         }
-        // The last member of the ISR becomes leader again, even if it has lost records in between.
+        // Without ELR, the last member of the ISR becomes leader again after a restart, even if it
+        // lost records while it was down.
         let may_return_damaged = events.iter().any(|event| event.kind.is_storage())
             || (settings.unclean_elections && self.classes.only_unsynced);
         if may_return_damaged && !settings.elr {
@@ -237,7 +238,9 @@ impl Guarantees {
         }
     }
 
-    /// Idempotence relies on producer state in the log, so nothing may truncate the log either.
+    /// Returns the settings that would forbid an `anomaly` that retries cause, if any would.
+    /// Idempotence relies on producer state in the log, so the settings must also prevent
+    /// truncation.
     fn settings_against_retries(&self, anomaly: Anomaly, scope: Scope) -> Option<SaferSettings> {
         let mut proposal = Proposal::new(self)?;
         let Settings {

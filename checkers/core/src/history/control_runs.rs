@@ -122,7 +122,8 @@ pub struct ControlRuns {
     pub intermediate_topics: BTreeSet<String>,
     /// The other topics whose records do not follow from the inputs, or that the user ignores.
     pub untested_topics: BTreeSet<String>,
-    /// Why inputs were lost or reordered, or why it never got past them, even without faults.
+    /// The causes of any lost inputs, reordered inputs or stalls in these runs, which had no
+    /// faults.
     pub input_causes: Vec<CauseSummary>,
     /// The number of inputs in other topics that may stand in for an output.
     pub diverted: u64,

@@ -23,8 +23,8 @@ enum Property {
     BadBatch,
     /// A leader returns it only before it appends.
     BeforeAppend,
-    /// The same, but only with `acks=1`. With `acks=all`, a broker also returns it if it loses the
-    /// partition while it waits for its followers.
+    /// With `acks=1`, a leader returns it only before it appends. With `acks=all`, a broker also
+    /// returns it if it loses the partition while it waits for its followers.
     BeforeAppendWithAcksOne,
     /// A coordinator returns it only before it stores an offset or the end of a transaction. Errors that
     /// send the client to another coordinator can also follow that write.

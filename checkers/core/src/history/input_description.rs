@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The words for an input that is not a record of a topic. Offsets count the accepted ones.
+/// How findings describe inputs that are not records of a topic, such as HTTP requests. The offset
+/// of such an input counts the accepted inputs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InputDescription {
     /// What one input is, as a lowercase noun whose plural adds an `s`.

@@ -42,8 +42,8 @@ impl Join {
         first..first.saturating_add(self.step())
     }
 
-    /// Returns the number from which the key of the input `id` follows. Unlike the shared ids, these
-    /// numbers are consecutive, so that every key and partition is used.
+    /// Returns the number from which the record key of the input `id` is derived. Unlike the shared
+    /// ids, these numbers are consecutive, so that every key and partition is used.
     pub fn key_number(self, id: i64) -> i64 {
         id.saturating_sub(1).div_euclid(self.step()) + 1
     }

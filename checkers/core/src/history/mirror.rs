@@ -23,8 +23,8 @@ pub struct MirrorFound {
     /// The replicas of the remote topic.
     #[serde(default)]
     pub replicas: Vec<RemoteReplica>,
-    /// The values of the records in front of which the group stands still. They have no send, and
-    /// matter only to its failover.
+    /// The values of the records that were written before the test and that the group has not
+    /// processed. The history has no send for them, and they matter only to the group's failover.
     #[serde(default)]
     pub unprocessed: Vec<i64>,
     /// The number of record keys, if records have any. See [`record_key`](super::record_key).

@@ -1,4 +1,4 @@
-//! The place of an event in a history, for those who do not keep the event itself.
+//! The index and time of an event, for code that refers to an event without holding it.
 
 use super::op::Op;
 

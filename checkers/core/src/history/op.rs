@@ -117,7 +117,7 @@ impl Op {
         self.extra.insert(ABANDONED.to_owned(), true.into());
     }
 
-    /// Returns whether this completion has that mark.
+    /// Returns whether the harness, and not the client, ended the operation of this completion.
     pub fn is_abandoned(&self) -> bool {
         self.extra.contains_key(ABANDONED)
     }

@@ -21,7 +21,8 @@ impl<'h> Operation<'h> {
         &self.invocation.f
     }
 
-    /// Returns whether it is a write of a bundled workload. A log's barrier is none.
+    /// Returns whether this is a write of a bundled workload. A log's barrier does not count as a
+    /// write.
     pub fn is_write(&self) -> bool {
         matches!(self.f(), "send" | "write" | "cas" | "add")
     }

@@ -227,17 +227,18 @@ pub struct DeepBacklog {
     pub ends: Offsets,
 }
 
-/// An application got a backlog that fills a poll. It is recorded when it is sent. One that is not
-/// awaited is recorded again if the application survives it.
+/// An application was sent a backlog that is large enough to fill a poll. This is recorded when the
+/// backlog is sent. If the run does not wait for the whole backlog, it is recorded a second time
+/// once `is_survived` becomes true.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FullBacklog {
     /// The number of inputs in each partition.
     pub inputs: u64,
-    /// Whether the run waits for all of it. Otherwise it ends at the first batch, and its outputs prove
-    /// nothing.
+    /// Whether the run waits until the whole backlog is processed. Otherwise the run ends at the
+    /// first batch, and its outputs prove nothing.
     pub is_awaited: bool,
-    /// Whether it is not awaited, and the application has committed part of it, or has worked on it for
-    /// longer than its timeouts and stayed in its group.
+    /// Whether the application has committed part of the backlog, or has worked on it for longer
+    /// than its timeouts and stayed in its group. Always false if `is_awaited` is true.
     pub is_survived: bool,
 }
 

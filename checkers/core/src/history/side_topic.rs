@@ -11,7 +11,7 @@ pub enum SideRole {
     Unread,
     /// The topic has a reader, which has not committed them.
     Waiting,
-    /// The same, in a topic that the user declared to hold retries.
+    /// The user declared the topic to hold retries, and its reader has not committed them.
     Retry,
     /// A group has committed them, so they must have ended elsewhere.
     Consumed,

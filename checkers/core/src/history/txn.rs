@@ -38,7 +38,7 @@ pub fn mark_planned_abort(completion: &mut Op) {
         .insert(PLANNED_ABORT.to_owned(), true.into());
 }
 
-/// Returns whether the `completion` of a transaction has that mark.
+/// Returns whether the `completion` of a transaction records that the workload chose to abort it.
 pub fn is_planned_abort(completion: &Op) -> bool {
     completion.extra.contains_key(PLANNED_ABORT)
 }

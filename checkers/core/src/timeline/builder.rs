@@ -134,7 +134,8 @@ impl TimelineBuilder {
         }
     }
 
-    /// Sets aside what certainly belongs to the topic that the operation `index` ends.
+    /// Records that the operation `index` ended `topic`. Archives the terms that certainly belong
+    /// to that topic, so that they are not confused with those of a new topic with the same name.
     fn end_topic(&mut self, topic: &str, index: u64) {
         let timeline = &mut self.timeline;
         for (key, leaders) in &mut timeline.leaders.partitions {

@@ -6,7 +6,8 @@ use super::faults::{FAULT_MARGIN_NS, FaultWindow};
 use super::requests::Requests;
 use crate::history::FaultAction;
 
-/// Moves the start of each such fault to the first request that it hit. `windows` stay ordered by start.
+/// Moves the start of each fault that changes responses back to the first request that it hit.
+/// `windows` stay ordered by start.
 pub(super) fn backdate_request_faults(windows: &mut [FaultWindow], requests: &Requests) {
     if !requests.is_recorded() {
         return;

@@ -42,7 +42,7 @@ pub(crate) struct Term {
     pub samples: Vec<Sample>,
     /// The first report of each follower after the leader had stopped, by node name.
     pub orphans: BTreeMap<String, Sample>,
-    /// Whether no node reported it, and it follows from the next term.
+    /// Whether the term was deduced from the next one, because no node reported it.
     pub is_deduced: bool,
 }
 
@@ -52,7 +52,8 @@ pub(crate) struct Isr {
     pub seen_ns: u64,
     /// The last time at which it is known to have been current.
     pub confirmed_ns: u64,
-    /// Whether only the leader's unchanged report brought it back. An isolated leader is out of date.
+    /// Whether this ISR may be out of date, because it comes only from a leader that repeated its
+    /// earlier report. An isolated leader keeps reporting an old ISR.
     pub may_be_stale: bool,
 }
 
@@ -96,7 +97,8 @@ fn in_order(mut terms: Vec<Term>) -> Vec<Term> {
 }
 
 impl Terms {
-    /// Keeps the terms from before `deleted_ns`, as those of the topic that the operation `index` ends.
+    /// Archives the terms that were seen before `deleted_ns`. They belong to the topic whose
+    /// deletion the operation `index` records.
     pub(super) fn archive(&mut self, index: u64, deleted_ns: u64) {
         let terms = self.all.iter().filter(|term| term.seen_ns < deleted_ns);
         self.deleted
@@ -108,8 +110,8 @@ impl Terms {
         self.all = in_order(std::mem::take(&mut self.all));
     }
 
-    /// Forgets the terms, because the epochs of a new topic begin at 0. Nodes may have reported the
-    /// first of them before the topic was known to be new.
+    /// Discards the terms, because the leader epochs of a recreated topic begin at 0. Reports of
+    /// epoch 0 are added again, because they may have arrived before the topic was known to be new.
     pub(super) fn start_over(&mut self) {
         self.all.clear();
         self.open.clear();
@@ -130,11 +132,13 @@ impl Terms {
     }
 
     pub(super) fn add(&mut self, node: &str, leader: Option<&str>, view: View) {
-        // Without epochs, a stale report can be told only from the leader's own.
+        // Without leader epochs, a follower's stale report cannot be recognized, so only the
+        // leader's own reports are used.
         if view.state.epoch >= 0 || view.state.is_leader() {
             let known = self.all.iter().rposition(|term| term.is_reported_by(&view));
             let index = known.unwrap_or_else(|| self.begin_term(leader, &view));
-            // A follower can lag, so only a change in its view is news. The leader may be dead by then.
+            // A follower's view can lag, so its report updates a known term only if its ISR has
+            // changed. That can be the only report of the change, if the leader has died since.
             let before = self.views.get(node);
             let is_news = before.is_some_and(|before| {
                 before.state.epoch == view.state.epoch && before.state.isr != view.state.isr

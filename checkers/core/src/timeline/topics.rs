@@ -194,7 +194,8 @@ impl Topic {
             .filter(|deletion| deletion.is_open())
         {
             Some(deletion) if is_successor => deletion.recreated_ns = Some(op.time),
-            // It has the same id, so the brokers that responded had not loaded their metadata.
+            // The topic is back with the same id, so it was never deleted. The brokers that
+            // reported it missing had not loaded their metadata yet.
             Some(_) => _ = self.deletions.pop(),
             None => {}
         }
@@ -237,7 +238,8 @@ fn changed<T: PartialEq>(
 /// Returns the policy under `config`, given the `header`'s policy under the `first` configuration.
 fn cleanup(header: Cleanup, first: &TopicConfig, config: &TopicConfig) -> Cleanup {
     let deletes = (config.cleanup_policy.as_ref()).is_none_or(|policy| policy.contains("delete"));
-    // A limit of -1 is none, and only the policy `delete` applies the limits.
+    // A value of -1 means unlimited. Retention limits apply only if the cleanup policy includes
+    // `delete`.
     let limit = |value: Option<i64>| {
         if deletes {
             u64::try_from(value?).ok()

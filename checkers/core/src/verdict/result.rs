@@ -133,7 +133,8 @@ impl<D> Verdict<D> {
     /// Returns those of [`Self::violations`] that would be violations without `--strict` too.
     pub fn violations_without_strict(&self) -> Vec<Anomaly> {
         let mut anomalies = self.violations.clone();
-        // A violation need not be listed, so only a run that `--strict` affects relies on the list.
+        // `findings` can omit violations that were only counted, so it is consulted only if
+        // `--strict` affected some finding.
         if self.findings.iter().any(|finding| finding.is_due_to_strict) {
             anomalies.retain(|anomaly| {
                 let mut findings = self.findings.iter();

@@ -12,7 +12,8 @@ use plimsoll_checkers_core::history::events::NodeStart;
 
 use crate::indexed::{Access, HistoryIndex, NEVER};
 
-/// Without a success, operations have stopped failing only after this long.
+/// If no operation on a restarted node succeeds, the node counts as serving only if none has failed
+/// for this long.
 const QUIET_NS: u64 = 1_000_000_000;
 
 /// One restart of a node. Times are in nanoseconds since the start of the run.

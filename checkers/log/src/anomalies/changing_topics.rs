@@ -173,7 +173,8 @@ impl<'a> ReadCheck<'a> {
 
     /// Records are numbered in the order in which the producer received them.
     fn order(&mut self, guarantees: &Guarantees) {
-        // The read does not show whether a first copy is the acknowledged one.
+        // The read does not show whether the first copy of a record is the acknowledged one, so the
+        // order is not checked if the settings permit reordering unconfirmed records.
         if guarantees
             .permits(Anomaly::ProducerOrder, Scope::Unconfirmed)
             .is_some()
@@ -185,7 +186,9 @@ impl<'a> ReadCheck<'a> {
         let stored = self.stored_sends();
         for (index, pair) in stored.windows(2).enumerate() {
             let (later, earlier) = (pair[0], pair[1]);
-            // A partition accepts any sequence number until it has a record of the producer.
+            // A partition accepts any sequence number until it has stored a record from the
+            // producer. Idempotence therefore guarantees order only after an earlier write has
+            // completed.
             let gave_state = |write: &&TopicWrite| {
                 write.to_ns <= earlier.from_ns && !self.may_lack_state(write.value)
             };
@@ -201,7 +204,9 @@ impl<'a> ReadCheck<'a> {
         }
     }
 
-    /// A later write to another topic shows that the producer and the cluster were working.
+    /// Reports a stuck producer if no send to the partition succeeded, although a later write to
+    /// another topic did. Without such a write, the cluster may be at fault, and this returns why
+    /// the partition was not tested.
     fn progress(&mut self) -> Option<Reason> {
         if self.sends().any(|send| send.outcome == Outcome::Ok) {
             return None;

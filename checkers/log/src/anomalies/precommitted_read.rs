@@ -30,7 +30,8 @@ fn find(facts: &Facts<'_>, sink: &mut FindingSink) {
     }
 }
 
-/// Applies to transactions that record their calls to commit as attempts.
+/// Finds a read of the record of `send` that completed before its transaction first tried to
+/// commit. This applies only to transactions that record their calls to commit as attempts.
 fn early_read(
     facts: &Facts<'_>,
     partition: &Partition<'_>,

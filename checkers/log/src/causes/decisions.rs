@@ -153,7 +153,8 @@ fn subject_of_settings(finding: &Finding) -> Finding {
         Scope::Lost => Anomaly::LostWrite,
         _ => finding.anomaly,
     };
-    // It is the missing acknowledgment that permits an unacknowledged record, not a setting.
+    // A finding about an unacknowledged record is permitted whatever the settings are. Drop that
+    // scope, so that the decision depends on the settings alone.
     let scope = match finding.scope {
         Scope::Lost | Scope::Unacknowledged => Scope::Any,
         scope => scope,

@@ -77,7 +77,8 @@ impl Subject {
         }
     }
 
-    /// Returns what a deleted topic held, if the finding compares operations before and after that.
+    /// Returns a record of a deleted topic as the subject, if the operations of `finding` span the
+    /// deletion of that topic.
     fn across_topics(facts: &Facts<'_>, timeline: &Timeline, finding: &Finding) -> Option<Self> {
         let (first_ns, last_ns) = finding.span_ns(facts.history)?.into_inner();
         let deletion = timeline.topics.deletion_after(&finding.key, first_ns)?;
@@ -161,7 +162,8 @@ impl LossEvidence {
 pub(crate) struct Rules<'e> {
     evidence: &'e LossEvidence,
     settings: Settings,
-    /// What the settings permit. Anything else was permitted by hand, and needs no evidence.
+    /// The guarantees that follow from the settings. An anomaly that only the header's guarantees
+    /// permit was permitted by hand, and needs no observed cause.
     derived: Option<Guarantees>,
     /// What would be permitted even if no record could be lost.
     unconditional: Option<Guarantees>,

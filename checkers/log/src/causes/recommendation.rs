@@ -13,7 +13,8 @@ use crate::watch::other_topics::explain_disk_loss;
 pub(super) struct Recommender<'g> {
     /// What the settings guarantee without `--strict`.
     configured: &'g Guarantees,
-    /// Thousands of findings share one answer, and each answer derives new guarantees.
+    /// A cache of the safer settings for each kind of finding. Computing them derives new
+    /// guarantees, and thousands of findings can have the same result.
     safer_settings: BTreeMap<(Anomaly, Scope, CauseKind, bool), Option<SaferSettings>>,
 }
 
@@ -43,7 +44,8 @@ impl<'g> Recommender<'g> {
             Component::Configuration if by_settings == Permitted::Yes => self
                 .settings_against(finding, loss)
                 .map(Recommendation::from),
-            // Apart from the settings, only a missing volume is put down to the configuration.
+            // If the settings do not permit the finding, the configuration can be responsible only
+            // because data was not on a volume.
             Component::Configuration => Some(Recommendation::UseVolumes),
             component if finding.is_violation() => Recommendation::bug_report(component),
             _ => None,

@@ -201,7 +201,7 @@ impl<'h> Builder<'h, '_> {
         deletions.any(|deletion| deletion.is_requested && send.index < deletion.op)
     }
 
-    /// Returns the position of the last deletion that a topic with another id has confirmed.
+    /// Returns the position of the last deletion of the topic after which it was recreated.
     fn last_replacement(history: &History, topics: &Topics, key: &str) -> Option<u32> {
         let mut deletions = topics.deletions(key).iter();
         let index = deletions

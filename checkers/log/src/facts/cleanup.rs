@@ -107,8 +107,9 @@ impl Partition<'_> {
         may_delete(policy, idle_ns) && last_offset < self.log_start_bound((offset, send.value))
     }
 
-    /// Returns how far the log start can have advanced when `record`, an offset and a value, was appended.
-    /// That is the highest one that any read had seen when one first returned the record.
+    /// Returns an upper bound on the log start offset at the time when `record`, an offset and a
+    /// value, was appended. The bound is the highest log start that any read reported up to the
+    /// first read that returned the record.
     fn log_start_bound(&self, record: (i64, i64)) -> i64 {
         let first_seen = self
             .reads_with_log_start()
@@ -128,7 +129,8 @@ impl Partition<'_> {
         })
     }
 
-    /// Takes over what the final read of the user's own records found to be removed.
+    /// Marks the records that the final read found to be deleted, compacted or overwritten. Only a
+    /// history of the user's own clients has this information.
     pub(super) fn accept_removals(&mut self, removed: RecordsRemoved) {
         for (values, absence) in [
             (&removed.overwritten, Absence::Unexplained),
@@ -218,8 +220,9 @@ impl Partition<'_> {
         };
         let reads_may_vanish = offsets_reused.is_some()
             || header.guarantees.settings.as_ref().is_some_and(was_unclean);
-        // If offsets are reused, an earlier log start can be that of a log with other records. The clocks of
-        // an existing cluster can be ahead of ours, so that each deletion would look a little early.
+        // The log start offsets of earlier reads are ignored in two cases. If offsets can be
+        // reused, such a read may have seen a log with other records. On an existing cluster, the
+        // brokers' clocks may be ahead of ours, so that every deletion would look a little early.
         let advances = if reads_may_vanish || header.external.is_some() {
             Vec::new()
         } else {
@@ -318,8 +321,8 @@ impl Partition<'_> {
     }
 
     fn absence_at(&self, send: &Send, offset: i64) -> Absence {
-        // Replicas expire segments independently. One that still has the offset must have the record,
-        // unless compaction took it.
+        // Replicas expire segments independently. If any final log still covers the offset,
+        // retention does not explain the absence, unless the topic is also compacted.
         let is_expected = !self.cleanup.is_compacted()
             && send.final_offsets.is_none()
             && self.complete_finals().any(|log| log.covers(offset));

@@ -62,7 +62,8 @@ impl CleanupBounds {
     fn was_old_when_deleted(&self, offset: i64, send: &Send) -> bool {
         let first = (self.advances).partition_point(|advance| advance.log_start <= offset);
         let old_before = match self.advances.get(first) {
-            // An advance from before the send was that of another topic with the same name.
+            // An advance that was seen before the send belongs to an earlier topic with the same
+            // name, and is ignored.
             Some(advance) if advance.seen > send.invoke => advance.old_before,
             _ => self.old_before,
         };

@@ -45,7 +45,9 @@ impl<'h> FinalLog<'h> {
             }
         }
         for pass in &mut passes {
-            // Such a log can end with markers, or with records of other runs, which reads leave out.
+            // If the barrier is only an observed log end, the log can end with transaction markers
+            // or with records of other runs. Reads omit those, so an empty last read covers the log
+            // up to its high watermark.
             if barrier.is_some_and(Barrier::is_log_end)
                 && let Some(last) = pass.reads.last().map(|row| &reads[*row as usize])
                 && let (true, Some(info)) = (last.records.is_empty(), last.info)

@@ -133,8 +133,8 @@ impl<'a> Tracker<'a> {
         }
     }
 
-    /// A client library does not say which broker responded. Only a record that is lost later can come
-    /// from another one than the current leader.
+    /// Returns the broker that acknowledged the send `op`. A client library does not report that.
+    /// The current leader is then assumed, unless the record was lost and its broker is known.
     fn acknowledger(&self, op: &Op, key: &str) -> Option<String> {
         let of_lost_record = self.lost_by.get(&op.index).copied();
         if let Some(broker) = op.node.as_deref().or(of_lost_record) {
@@ -157,7 +157,8 @@ impl<'a> Tracker<'a> {
                 continue;
             }
             let at_risk = self.note_copy(broker, key, read.hw);
-            // After a fault has been healed, a replaced leader keeps its tail until it hears of its successor.
+            // Only reads from the current leader are samples. A deposed leader still has records at
+            // risk after the heal, until it learns of the new leader.
             let is_from_leader = self.last_acknowledger.get(key).map(String::as_str)
                 == Some(broker)
                 && self

@@ -20,8 +20,9 @@ pub(crate) fn fault_coverage(measures: &Measures) -> FaultCoverage {
     }
 }
 
-/// A write that meets a fault is acknowledged during it, is not acknowledged, or waits. The proxy of
-/// the user's own clients counts their requests instead.
+/// Returns whether all faults were network faults, and none of them affected a write. An affected
+/// write is acknowledged during the fault, fails, times out or waits. Always false for a history
+/// from a proxy, for which `fault_requests` counts the requests instead.
 fn were_idle(measures: &Measures) -> bool {
     let mut windows = measures.fault_windows.iter();
     let affected = measures.acks_in_fault_windows + measures.failed + measures.indeterminate;

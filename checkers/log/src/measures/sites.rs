@@ -111,7 +111,8 @@ fn with_racks(header: &Header) -> Option<(&Header, &BTreeMap<String, String>)> {
     (!racks.is_empty()).then_some((header, racks))
 }
 
-/// Returns the site that `window` was aimed at. A fault on a node is none, even if it is alone in its site.
+/// Returns the site that `window` targeted. A fault that targeted a node does not count, even if
+/// the node is the only one in its site.
 fn target_site<'r>(
     window: &FaultWindow,
     racks: &'r BTreeMap<String, String>,

@@ -40,7 +40,8 @@ impl Record<'_> {
         Some((self.generation, *self.source_offsets.first()?))
     }
 
-    /// The same, or else the position in its acknowledgment.
+    /// Returns the position at which the primary first served it, or else the acknowledged
+    /// position.
     pub fn position(&self) -> Option<Position> {
         let acked = self.acked_offset.map(|offset| (self.generation, offset));
         self.served_at().or(acked)
@@ -61,7 +62,7 @@ pub(super) struct Facts<'h> {
     primary: BTreeMap<&'h str, BTreeMap<i64, i64>>,
     /// The values in the final read of the backup, by partition and offset.
     pub backup: BTreeMap<String, BTreeMap<i64, i64>>,
-    /// The end of that read.
+    /// The event that ends the final read of the backup.
     pub read: Option<&'h Op>,
     /// The source partitions whose final read reached the barrier.
     pub read_sources: BTreeSet<&'h str>,

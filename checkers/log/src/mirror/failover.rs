@@ -80,7 +80,7 @@ fn is_processed(facts: &Facts<'_>, value: i64) -> bool {
         .is_some_and(|record| record.is_processed)
 }
 
-/// Returns the records by which the group was ahead of the mirror.
+/// Returns the records that the group processed on the primary, but that never reached the backup.
 fn processed_but_not_copied<'a, 'h>(facts: &'a Facts<'h>) -> impl Iterator<Item = &'a Record<'h>> {
     let records = facts.records.values();
     records.filter(|record| record.is_processed && record.arrival.is_none())

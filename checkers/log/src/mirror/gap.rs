@@ -45,8 +45,10 @@ pub(super) fn alarm(facts: &Facts<'_>) -> Option<Alarm> {
     })
 }
 
-/// Returns the offsets on both sides of each end of a gap, which tie a warning in any format to it.
-/// The source's padding makes them too large for a date or a partition. The gap's size could be either.
+/// Returns the offsets on both sides of each end of a gap. A warning that contains one of these
+/// numbers is taken to be about the gap, whatever its format. The source topic is padded, so the
+/// offsets are too large to be mistaken for a date or a partition number. The size of the gap is
+/// not used, because it could be mistaken for either.
 fn gap_offsets(facts: &Facts<'_>) -> Vec<i64> {
     let last_copied = facts.copied.iter().filter_map(|(key, copied)| {
         let (_, offset) = copied
@@ -91,7 +93,9 @@ pub(super) fn measure(facts: &Facts<'_>, missing: &[Missing<'_>], alarm: Alarm) 
     gap
 }
 
-/// A stored position is at most that after the last copy, and less if the mirror stores it rarely.
+/// Returns whether the mirror resumed a recreated topic at a position that it had stored for the
+/// old one. A stored position is at most one past the last copied offset, and is lower if the
+/// mirror stores it rarely.
 fn is_stale((old_topic, last_copied): Position, (topic, resumed): Position) -> bool {
     topic > old_topic && resumed <= last_copied.saturating_add(1)
 }

@@ -213,15 +213,16 @@ fn finding(facts: &Facts<'_>, range: &[Missing<'_>], alarm: Option<&Alarm>) -> O
     })
 }
 
-/// The gap's own check has the recommendation for records that the mirror skipped after a gap.
+/// Returns the recommendation for this kind of `loss`, if there is one. Records that the mirror
+/// skipped after a gap get theirs in `gap.rs`.
 fn recommendation(loss: Loss, alarm: Option<&Alarm>) -> Option<Recommendation> {
     match loss {
         Loss::Tail => Some(Recommendation::AlertOnMirrorLag),
         Loss::Deleted if alarm == Some(&Alarm::Silent) => {
             Some(Recommendation::MirrorBeforeDeleting)
         }
-        // That for a loss in the primary comes with its cause. The settings of the backup are not
-        // known, and neither is the cause of the others.
+        // A loss in the primary gets its recommendation together with its cause. The others have
+        // none, because the backup's settings or the cause of the loss are unknown.
         Loss::Primary | Loss::Backup | Loss::Deleted | Loss::Hole | Loss::Stalled => None,
     }
 }

@@ -160,7 +160,8 @@ impl LogStream {
         !self.cluster.timeline.faults().is_empty()
     }
 
-    /// Returns whether further streaming is pointless. A survey expects suspicions of partitions.
+    /// Returns whether a suspicion has made further streaming pointless. A survey continues after a
+    /// suspicion about one partition, because missing records raise those.
     pub fn is_stuck(&self) -> bool {
         let is_survey = matches!(self.pass, Pass::Survey(_));
         (self.suspicions.iter()).any(|suspicion| !is_survey || suspicion.key.is_empty())

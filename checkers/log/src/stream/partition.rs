@@ -221,7 +221,8 @@ impl Partition {
         Ok(())
     }
 
-    /// Checks that the absence of a record that is observed now can only mean that it was lost.
+    /// Checks that a record that is observed now can be missing from the final logs only if it was
+    /// lost. That does not hold in a compacted topic, or once a barrier has been sent.
     pub(super) fn allow_missing(&self) -> Result<(), Escalation> {
         let is_compacted = self
             .cleanup

@@ -22,7 +22,8 @@ pub(crate) fn not_tested(history: &History, measures: &Measures) -> Vec<NotTeste
     Vec::from_iter(unacknowledged.into_iter().chain(offline_replicas(history)))
 }
 
-/// An unread replica on a running broker does not count, because some clusters let only leaders serve reads.
+/// Reports the replicas that were not read because their broker was offline. An unread replica on a
+/// running broker does not count, because some clusters let only leaders serve reads.
 fn offline_replicas(history: &History) -> Option<NotTested> {
     let members = history.observations::<Membership>();
     let last: BTreeMap<_, _> = members

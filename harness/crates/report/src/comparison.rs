@@ -15,7 +15,7 @@ pub const STYLESHEET: &str = concat!(
     include_str!("../assets/sites.css"),
     include_str!("../assets/comparison.css")
 );
-/// The width of the longest bar in a column that also has an endless one, in percent.
+/// The width of the longest finite bar in a column that also has an infinite one, in percent.
 const FINITE_WIDTH: f64 = 70.0;
 
 /// A column of the chart. Its bars start at zero, and share a scale.
@@ -100,7 +100,7 @@ pub fn chart(row_title: &str, columns: &[ChartColumn], rows: &[ChartRow]) -> Blo
     })
 }
 
-/// Returns the percent of its width that a column has for each unit.
+/// Returns the width of one unit of the values in `column`, in percent of the column's width.
 fn scale(rows: &[ChartRow], column: usize) -> f64 {
     let bars = rows.iter().filter_map(|row| row.bars.get(column));
     let values = bars.flat_map(|bar| bar.length.iter().chain(&bar.samples));

@@ -20,7 +20,8 @@ const CAMPAIGNS: [(&str, &str); 4] = [
     ("cap", "Replication schemes"),
 ];
 
-/// The directory in which a soak's runs execute. They are one level deeper there than where it keeps them.
+/// The subdirectory in which a soak's runs execute. A run in it is one level further below the
+/// soak's page than a run that the soak has kept.
 const RUNNING: &str = "running";
 
 /// Returns the file name of the page of a campaign that `command` runs.

@@ -119,8 +119,8 @@ impl Outcome {
         }
     }
 
-    /// Returns the outcome of a campaign that has come this far but has not ended. Only what is more
-    /// severe than that stands.
+    /// Returns the outcome of a campaign that has not ended, given its outcome so far. That is
+    /// `Incomplete`, unless the outcome so far is more severe.
     #[must_use]
     pub fn unfinished(self) -> Self {
         self.min(Self::Incomplete)

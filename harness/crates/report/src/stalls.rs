@@ -58,7 +58,8 @@ impl Stalls {
         self.consumers.as_ref().map(|stall| stall.waited_ms)
     }
 
-    /// Returns the stall that a report describes. Without writes there is nothing to consume.
+    /// Returns the stall that a report describes. A stall of writes takes precedence, because
+    /// consumers then have nothing to read.
     pub(crate) fn main(&self) -> Option<&Stall> {
         self.writes.as_ref().or(self.consumers.as_ref())
     }
@@ -95,7 +96,8 @@ fn longest(ops: &[Op], clients: Clients) -> Option<Stall> {
                 if !condition.is_ok_and(|condition| clients.are_awaited_by(&condition)) {
                     continue;
                 }
-                // Clients that stay with a replaced leader leave it by themselves, so that is only downtime.
+                // This wait gave up because consumers were stuck on a deposed leader. They leave it
+                // at their next metadata refresh, so this is downtime and not a stall.
                 if is_ruled_out && clients == Clients::Consumers {
                     continue;
                 }

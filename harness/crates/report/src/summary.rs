@@ -39,7 +39,7 @@ pub struct RunSummary {
     /// The number of violations by anomaly.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub violations: BTreeMap<Anomaly, u64>,
-    /// The violations that the configuration does not explain, as it does those of `--strict`.
+    /// The anomalies with a violation that is due neither to the configuration nor to `--strict`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub suspected_bugs: BTreeSet<Anomaly>,
     /// The observed cause of the first loss that has one.
@@ -140,8 +140,8 @@ impl RunSummary {
         if measures.unacknowledged == 0 {
             return;
         }
-        // With acks=0, no acknowledged record can be lost and no send waits for a broker. What is missing
-        // instead is not known without a final read.
+        // With `acks=0`, nothing is acknowledged, so loss and latency do not apply. The number of
+        // missing records replaces the loss, and is known only if the final read finished.
         self.unacknowledged = Some(measures.unacknowledged);
         self.missing_unacknowledged =
             (self.totals.lost_acked).and(Some(measures.missing_unacknowledged));

@@ -115,7 +115,7 @@ impl fmt::Display for TestedSystem {
     }
 }
 
-/// Leaves out the empty name, which stands for one that is not known.
+/// Returns `names` without the empty string, which stands for an unknown name.
 fn present(names: &BTreeSet<String>) -> Vec<&String> {
     names.iter().filter(|name| !name.is_empty()).collect()
 }

@@ -73,7 +73,8 @@ impl Child {
         let mut command = Command::new(own_exe()?);
         command.arg(JOB_COMMAND).arg(self.job_file());
         let log = File::create(self.log_file())?;
-        // Without locks in this file system, a killed child's cleanup is not awaited.
+        // The lock lets `await_cleanup` wait for the processes of a killed child. If the file
+        // system has no locks, that wait is skipped.
         let _ = log.lock();
         command.stdout(Stdio::null()).stderr(log);
         Ok(command)
@@ -102,7 +103,8 @@ impl Child {
         // A separate process group keeps the terminal's Ctrl-C from reaching the child.
         die_with_thread(command.stdin(Stdio::null()).process_group(0));
         let child = command.spawn().context("starting a child run")?;
-        // It has the log open, whose lock must end with the child's processes.
+        // `command` holds the log open. Close it, so that the log's lock is released when the
+        // child's processes exit.
         drop(command);
         let pid = Pid::from_raw(i32::try_from(child.id())?);
         let mut test_started = Instant::now();

@@ -33,7 +33,8 @@ const UNUSED: [Key; 11] = [
     Key::Scenario, Key::Faults, Key::FaultInterval, Key::FaultTarget, Key::FaultPlane,
     Key::TornWrites, Key::UpgradeTo, Key::StopOnViolation, Key::WarmUp, Key::Rate, Key::Bug,
 ];
-/// The shortest that is allowed. A control run sends its inputs before and after this time.
+/// The time limit of a control run, which is the shortest that is allowed. A control run sends its
+/// inputs before and after this period.
 const TIME_LIMIT: Duration = Duration { ms: 100 };
 /// The most inputs per second in a campaign. More would only lengthen each recovery.
 pub const APP_RATE_MAX: f64 = 100.0;
@@ -89,8 +90,9 @@ pub(crate) fn job_with_control_runs(spec: &RunSpec) -> anyhow::Result<Job> {
     Ok(job)
 }
 
-/// Returns the inputs per second that the application keeps up with. If it must not get more inputs
-/// than its `control_runs` had, they last for `seconds`, or else for a scenario.
+/// Returns a rate, in inputs per second, that the application can keep up with. If it must not get
+/// more inputs than its `control_runs` had, the rate is low enough for them to last for `seconds`,
+/// or for a typical scenario if that is `None`.
 pub fn pace(control_runs: &ControlRuns, seconds: Option<u64>) -> f64 {
     let scenario_seconds = 30 + 5 * control_runs.commit_interval_ms.unwrap_or(0) / 1000;
     let limited_seconds = seconds.unwrap_or(scenario_seconds) as f64 / STEADY_SHARE;
@@ -156,7 +158,8 @@ fn run_first(
     out: &Path,
     interrupted: &AtomicBool,
 ) -> anyhow::Result<History> {
-    // Fields that name the instance differ between one instance and several.
+    // The first control run uses a single instance. Output fields that name the instance then
+    // differ from those of a run with several.
     let options = calm.clone().with(Setting::AppInstances(1));
     let run_with = |join: Join| -> anyhow::Result<History> {
         let settings = ControlRuns {

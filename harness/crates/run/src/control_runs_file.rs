@@ -73,7 +73,8 @@ fn ignore_field(field: &str, control_runs: &mut ControlRuns) {
     }
 }
 
-/// Like [`read_control_runs`], for a run that is about to start and so cannot record one.
+/// Like [`read_control_runs`], for a run that is about to start. It is too late to record control
+/// runs then, so this also fails if the options need them and there are none.
 pub(crate) fn final_control_runs(options: &Options) -> Result<Option<ControlRuns>, UsageError> {
     match (read_control_runs(options)?, options.outputs_per_input) {
         (None, Some(OutputsPerInput::Latest)) => Err(needs_latest()),
@@ -94,7 +95,8 @@ fn apply(declared: OutputsPerInput, control_runs: &mut ControlRuns) -> Result<()
         }
         OutputsPerInput::Latest => Err(needs_latest()),
         OutputsPerInput::Each(count) => {
-            // Such runs have not shown which fields vary, so their outputs cannot be compared.
+            // Control runs without a reliable shape have not shown which fields vary, so their
+            // outputs cannot be compared.
             if is_unreliable {
                 control_runs.outputs.clear();
             }

@@ -60,7 +60,8 @@ pub fn run(spec: &RunSpec, components: Components) -> anyhow::Result<Exit> {
 /// The same as [`run`]. The error is also the job's last result.
 pub fn run_job_file(file: &Path, job: &Job, components: Components) -> anyhow::Result<Exit> {
     if stage() == Stage::Runner {
-        // No further process reads it, and a killed launcher would leave it behind.
+        // The runner is the last process that reads the job file. Remove the file here, because a
+        // killed launcher would leave it behind.
         let _ = std::fs::remove_file(file);
         HostPorts::inherit()?;
     }
@@ -82,7 +83,8 @@ const PER_TOPIC: [Key; 13] = [
     Key::TopicConfig, Key::Partitions, Key::ReplicationFactor,
 ];
 
-/// Those of them that also become the defaults of the brokers that are started for a test.
+/// The options in `PER_TOPIC` that also become the defaults of the brokers that are started for a
+/// test.
 const BROKER_DEFAULTS: [Key; 3] = [
     Key::MinInsync,
     Key::UncleanElections,
@@ -108,7 +110,8 @@ pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
             Some(scenario) if !cluster.is_discovered => cluster_options(&scenario.options),
             _ => Overrides::default(),
         };
-        // Options are compared in order, and a scenario must not change that of the given ones.
+        // The comparison depends on the order of the options, so the given ones come first. They
+        // are applied again afterward, so that they override the scenario's.
         let ordered = spec.given().clone().with_all(&scripted);
         ordered.with_all(spec.given()).without(&PER_TOPIC)
     };
@@ -178,13 +181,14 @@ fn execute(
         shared.redirect(library)?;
     }
     if stage() != Stage::Runner {
-        // What the library lacks is refused before anything starts.
+        // Reject options that the client library does not support before the cluster starts.
         let cluster = capabilities(spec.options());
         library::adopt(&mut Effective::new(spec, 0, &cluster, system.elr)?, &system)?;
     }
     let is_external = spec.options().workload.is_external();
     let is_reused = job.tests.len() > 1 || is_external;
-    // Any other cluster opens at once, or in a lab whose process shows its own progress.
+    // Only a discovered cluster needs a status line here. Any other opens at once, or in a lab
+    // whose process shows its own progress.
     let is_discovered = capabilities(spec.options()).is_discovered;
     let opening = is_discovered.then(|| Activity::start("waiting for the cluster"));
     let cluster = match open(OpenRequest {

@@ -96,7 +96,8 @@ impl Executor<'_> {
             .unwrap_or(spec.options().workload.name());
         let (dir, started_utc) = RunDir::create(out, name, seed)
             .with_context(|| format!("creating the run directory in {}", out.display()))?;
-        // The directory of a child's run is usually a campaign's, which has no index.
+        // Only a top-level run creates an index. A child usually runs in a campaign's directory,
+        // which has none.
         if self.job.results.is_none() {
             plimsoll_report::index::create_if_missing(out);
         }

@@ -26,7 +26,8 @@ pub fn guarantees(run: Run<'_>) -> Guarantees {
     let faults = run.effective.faults();
     let destroys_data = |synced| faults.any(|kind| kind.loses_records(synced));
     let disk = destroys_data(options.flush == Flush::Batch);
-    // The client settings of a pipeline belong to its subject, not to the feeder.
+    // In a pipeline, the client options configure the subject. The input is written by the
+    // harness's feeder, which always uses these settings.
     let settings = if options.workload.properties().has_feeder {
         Settings {
             acks: Acks::All,

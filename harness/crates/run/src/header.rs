@@ -99,7 +99,8 @@ pub fn setup(run: Run<'_>) -> Setup {
 fn topics(run: Run<'_>) -> BTreeMap<String, TopicInfo> {
     let options = run.options;
     let info = || TopicInfo {
-        // The final read of an existing cluster covers the replicas that can be read.
+        // 0 means unknown, so that the final read of a shared cluster has to cover only the
+        // replicas that can be read.
         replication_factor: if run.cluster.capabilities.is_shared {
             0
         } else {

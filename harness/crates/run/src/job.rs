@@ -33,7 +33,8 @@ pub struct Job {
     pub follow_up: Option<String>,
     /// The broker that the job's only test uses instead of starting one.
     pub loan: Option<BrokerLoan>,
-    /// Runs the clients of its library, unless a test needs them in processes of their own.
+    /// The address of a shared adapter process that runs the library's clients. It is not used if
+    /// any test needs its clients in processes of their own.
     pub shared_adapter: Option<SharedAddress>,
     /// The file that receives one [`RunResult`](crate::RunResult) per line.
     pub(crate) results: Option<PathBuf>,

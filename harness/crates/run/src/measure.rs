@@ -28,12 +28,12 @@ pub struct ScenarioMeasures {
     pub speed: Vec<SpeedSample>,
     /// How long a step waited in vain for writes to resume during a fault.
     pub writes_stalled_ms: Option<u64>,
-    /// The same for consumers.
+    /// How long a step waited in vain for consumers during a fault.
     pub consumers_stalled_ms: Option<u64>,
     /// Whether writes could not resume, because no replica of a partition was running.
     #[serde(default)]
     pub lacked_replica: bool,
-    /// The first rack of a loop over racks during whose outage either of them waited in vain.
+    /// In a loop over racks, the first rack for which a wait timed out.
     pub stalled_rack: Option<String>,
     /// The time from the first fault until the cluster had recovered.
     pub incident_ms: u64,

@@ -8,11 +8,11 @@ use plimsoll_engine::usage::UsageError;
 
 use crate::context::Run;
 
-/// Records the features in the journal of a session that has ended.
+/// Records the features that the built-in broker lacked in the journal of a session that has ended.
 ///
 /// # Errors
-/// A usage error if the clients failed to start without them, since the failure's own hint would
-/// mislead.
+/// A usage error if the clients failed to start and features were missing. It replaces the error of
+/// that failure, whose hint would mislead.
 pub fn record(run: Run<'_>, outcome: &mut RunOutcome) -> anyhow::Result<()> {
     let features = run.cluster.missing_features.read()?;
     for feature in &features {

@@ -27,7 +27,7 @@ impl Progress {
         let is_timed = limit_ms != UNTIL_STOPPED_MS && !effective.spec.ends_with_last_step();
         let is_shown = !effective.spec.takes_steps();
         Progress {
-            // The simulator calls no watcher, so it keeps this text.
+            // A simulated run reports no progress, so this text stays until it ends.
             activity: is_shown.then(|| Activity::start("running the test")),
             time_limit: is_timed.then_some(Duration::from_millis(limit_ms)),
             faults_began: None,

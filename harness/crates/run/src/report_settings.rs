@@ -222,7 +222,8 @@ fn like_topic(run: Run<'_>) -> Option<(&'static str, String)> {
 
 /// Returns the row with the defaults of the user's cluster that the topic does not have, if there are any.
 fn overridden_defaults(run: Run<'_>) -> Option<(&'static str, String)> {
-    // Any other cluster gets its defaults from our options, and the user's clients make their own topics.
+    // Only a discovered cluster has defaults of its own, because any other gets them from our
+    // options. They are not overridden if the user's clients create their own topics.
     if !run.cluster.capabilities.is_discovered
         || run.options.workload.properties().clients_choose_topics
     {

@@ -59,18 +59,18 @@ pub struct ClusterFacts {
     /// The `request.timeout.ms` of the log workload's clients, if they behave as Java's do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_timeout_ms: Option<u64>,
-    /// The same for `metadata.max.age.ms`.
+    /// The `metadata.max.age.ms` of the log workload's clients, if they behave as Java's do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata_age_ms: Option<u64>,
     /// `offsets.topic.replication.factor`, if the brokers report it.
     pub offsets_replication_factor: Option<u16>,
     /// The timers that do not have their defaults.
     pub changed_timers: ChangedTimers,
-    /// The same for `default.replication.factor`.
+    /// `default.replication.factor`, if the brokers report it.
     pub default_replication_factor: Option<u16>,
-    /// The same for `transaction.state.log.replication.factor`.
+    /// `transaction.state.log.replication.factor`, if the brokers report it.
     pub transaction_replication_factor: Option<u16>,
-    /// The same for `transaction.state.log.min.isr`.
+    /// `transaction.state.log.min.isr`, if the brokers report it.
     pub transaction_min_insync: Option<u16>,
     /// The data of each compose service that is not on a named volume or a bind mount.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

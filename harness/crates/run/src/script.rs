@@ -97,11 +97,14 @@ fn min_fault_ms(run: Run<'_>) -> u64 {
     }
 }
 
-/// A storage fault tests nothing without recent writes, and a real cluster can take longer to
-/// restart than the fault interval. This is about one second of writes.
+/// Returns the number of writes that must be acknowledged between one random fault and the next. A
+/// storage fault tests nothing without recent writes, and a real cluster can take longer to restart
+/// than the fault interval.
+/// With storage faults, the result is about one second of writes.
 fn min_acks(run: Run<'_>) -> u64 {
     let options = run.options;
-    // Verifying a command puts the faults behind their times. This keeps them apart all the same.
+    // On a shared cluster, verifying a fault's command is slow, so faults fall behind schedule.
+    // Waiting for writes keeps them from running back to back.
     if run.cluster.capabilities.is_shared && options.acks != Acks::None {
         return (options.rate * options.fault_interval.ms as f64 / 4000.0) as u64;
     }

@@ -77,7 +77,8 @@ fn remote_replicas(run: Run<'_>, history: &History) -> Replicas {
         .collect()
 }
 
-/// A node reports only the partitions of which it has a replica.
+/// Returns the replicas that the nodes reported before the first fault. A node reports only the
+/// partitions of which it has a replica.
 fn replicas_before_faults(timeline: &Timeline) -> Replicas {
     let first_fault = timeline.faults.first();
     let healthy_ns = first_fault.map_or(u64::MAX, |fault| fault.from_ns);

@@ -104,7 +104,9 @@ impl Election<'_> {
             && isr.confirmed_ns < self.sent_ns
     }
 
-    /// Only in a cluster that others administer can a disk lose data without an injected fault.
+    /// Returns a disk loss as the cause if the new leader lost its copy in an outage. This applies
+    /// only to a shared cluster, because a disk in any other cluster loses data only through an
+    /// injected fault.
     fn disk_loss_without_fault(&self, eligible: &Isr) -> Option<LossCause> {
         if !self.timeline.is_shared {
             return None;
@@ -125,7 +127,8 @@ impl Election<'_> {
         self.settings.replication_factor == 1 && eligible.members == [self.leader]
     }
 
-    /// Returns an undecided cause if a leader that nobody saw may have been entitled to lack the record.
+    /// Returns an undecided cause if no broker reported one of the leader epochs, and the leader of
+    /// that epoch may have been permitted to lack the record.
     fn possible_skipped_leader(&self, eligible: &Isr, is_explained: bool) -> Option<LossCause> {
         if is_explained && self.is_only_replica(eligible) {
             return None;
@@ -158,8 +161,9 @@ impl Election<'_> {
         if let Some(log) = self.shortened_log() {
             return Some(log.describe());
         }
-        // An emptied log can outgrow its last polled end before the next poll. The only ISR member
-        // has nobody to recover from, so its outage is enough.
+        // The shrinking of a log can go unseen, because an emptied log can grow past its old end
+        // between two polls. If the new leader was the only ISR member, it had no replica to
+        // recover from, so the outage alone counts as evidence.
         let name = self.timeline.nodes.name(self.leader);
         let span_ns = self.sent_ns..=self.term.seen_ns;
         let down = seconds(self.timeline.nodes.outage_in(&name, span_ns)?);
@@ -248,7 +252,8 @@ impl Election<'_> {
                 && !self.had_crashed(fault, &name)
                 && !self.has_discarded(fault, &name)
         })?;
-        // A change can be reported late, but nobody catches up from a leader that has stopped.
+        // Only terms that lasted until the damage ended count. The monitor can see an ISR change
+        // late, but a replica cannot have caught up from a leader that had already stopped.
         let mut changes = self
             .since
             .iter()
@@ -290,7 +295,8 @@ impl Election<'_> {
         else {
             return false;
         };
-        // A log that was cut at an earlier corruption would not reach the leader's last observed end.
+        // A disk fault did not truncate the winner's log if that log still reaches the end that the
+        // old leader reported after the fault began.
         let is_uncut = |fault: &FaultWindow| {
             fault.description.effect == FaultEffect::Disk
                 && (origin.samples.last()).is_some_and(|last| {
@@ -324,7 +330,8 @@ impl Election<'_> {
 
     fn unclean(&self, eligible: &Isr) -> LossCause {
         let mut damages = eligible.members.iter().map(|node| self.damage(*node));
-        // With every eligible copy gone, there was nobody better to elect.
+        // If every eligible replica had lost its copy, the controller could not have elected a
+        // replica that had the record.
         if damages.clone().all(|damage| damage.is_some())
             && let Some(damage) = damages.next().flatten()
             && !self.may_be_unclean()
@@ -394,7 +401,8 @@ impl Election<'_> {
             self.elr_minimum()
         };
         let Some(minimum) = elr_minimum else {
-            // Without ELR, any ISR member is elected if another fault keeps the others away.
+            // Without ELR, the controller may elect a damaged ISR member if another fault makes the
+            // other members unavailable.
             let mut others = faults.around(damage.from_ns, seen_ns);
             return Permitted::from(
                 others.any(|other| other.id != damage.id && other.from_ns <= seen_ns),

@@ -78,7 +78,9 @@ impl Timeline {
         }
     }
 
-    /// The final log belongs to another topic, so only the monitor can show an earlier loss.
+    /// Explains the loss of a record whose topic was later deleted. The final log belongs to a
+    /// newer topic, so only the monitor's observations can prove that the record was lost before
+    /// the deletion.
     fn explain_in_deleted_topic(
         &self,
         settings: &Settings,
@@ -371,17 +373,21 @@ impl Search<'_> {
         if let OffsetState::Replaced { time_ns, node } = &self.missing.offset_state {
             let has_begun = |index: &usize| {
                 let term = &self.terms[*index];
-                // Any node can have led in an epoch that nobody reported. The next term stands for it.
+                // If a leader epoch was never reported, any node may have led in it. The term after
+                // the gap is then treated as a possible writer of the replacing record.
                 let may_be_writer = self.is_led_by(term, node.as_ref())
                     || term.follows_gap(&self.terms[*index - 1]);
                 term.seen_ns <= *time_ns || term.from_ns <= *time_ns && may_be_writer
             };
-            // One poll can reveal several terms. If one of them had begun, so had those before it.
+            // One poll can reveal several terms. If a term had begun when the record was replaced,
+            // all earlier terms had begun too.
             let last_begun = later.clone().rfind(has_begun);
             let mut begun = later.clone().filter(|index| Some(*index) <= last_begun);
             let terms = until_short(&mut begun).terms;
             let own = &self.terms[origin];
-            // Otherwise the other record is older, and came back with a leader from its own time.
+            // The record was replaced only if a later term had begun, or if its own leader wrote
+            // the other record. Otherwise the other record is the older one, and reappeared when
+            // its leader was elected again.
             let is_replaced = !terms.is_empty()
                 || own.seen_ns <= *time_ns && node.is_some() && self.is_led_by(own, node.as_ref());
             let is_restored = !terms.is_empty()
@@ -617,7 +623,8 @@ impl Search<'_> {
 
     fn explain_by_quorum(&self, settings: &Settings) -> LossCause {
         let missing = self.missing;
-        // Raft terms can start over after a loss of data, so this goes by time.
+        // Raft's term numbers can start over after a loss of data, so terms are selected by their
+        // start time instead of their number.
         let short = self
             .terms
             .iter()

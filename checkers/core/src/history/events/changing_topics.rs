@@ -9,7 +9,8 @@ use crate::history::Outcome;
 /// How long a producer gets to follow a name to a new topic in a healthy cluster, in nanoseconds.
 pub const FOLLOW_LIMIT_NS: u64 = 45_000_000_000;
 
-/// A send to such a topic. It is recorded as `info` when it begins, and again when it ends.
+/// A send to a topic that is created, extended or deleted during the run. It is recorded as `info`
+/// when it begins, and again when it ends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TopicWrite {
     /// The partition.
@@ -27,7 +28,8 @@ pub struct TopicWrite {
     pub error: Option<String>,
 }
 
-/// The contents of one partition of such a topic, shortly before its deletion or the end of the run.
+/// The contents of one partition of a topic that is created, extended or deleted during the run. It
+/// is read shortly before the topic's deletion or the end of the run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TopicRead {
     /// The partition.

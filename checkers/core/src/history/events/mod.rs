@@ -38,7 +38,7 @@ pub(super) fn validate(op: &Op) -> Result<(), OpError> {
         return Ok(());
     };
     let error = match op.f.as_str() {
-        // Jepsen's `start` names no node.
+        // Jepsen's nemeses also record an event named `start`, which has no `node` field.
         NodeStart::NAME if fields.contains_key("node") => NodeStart::deserialize(fields).err(),
         NodeExit::NAME => NodeExit::deserialize(fields).err(),
         NodePoll::NAME => NodePoll::deserialize(fields).err(),

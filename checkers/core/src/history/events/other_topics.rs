@@ -426,7 +426,7 @@ pub enum UncheckedReason {
     NoBaseline,
 }
 
-/// The first of a number of names.
+/// A list of names that keeps only the first ones, but counts all of them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NameList {
     /// The number of names, including those that are left out.

@@ -106,7 +106,8 @@ pub enum StepOutcome {
         /// Describes the last state, if an optional wait timed out.
         #[serde(skip_serializing_if = "Option::is_none")]
         timed_out: Option<String>,
-        /// Whether it gave up at once, because the nodes or the topic that it needed were gone.
+        /// Whether it gave up early because the condition could not be met, for example because the
+        /// nodes or the topic that it needed were gone.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         is_ruled_out: bool,
     },
@@ -152,7 +153,8 @@ pub struct Stopped {}
 pub struct ScenarioIncomplete {
     /// Why, in words.
     pub reason: String,
-    /// What a step waited for in vain although no fault was left, if that ended the scenario.
+    /// The part of the system that made no progress, if the scenario ended because a wait timed out
+    /// while no fault was active.
     pub stall: Option<Stall>,
 }
 

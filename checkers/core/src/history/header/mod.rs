@@ -21,7 +21,7 @@ use super::txn::TxnSettings;
 use super::{Cleanup, HistoryError};
 use crate::guarantees::{Guarantees, Store};
 
-/// The fields that every header that we write has. A malformed one is an error.
+/// The fields that plimsoll writes in every header. If one of them is malformed, parsing fails.
 const ESSENTIAL: [&str; 6] = [
     "plimsoll",
     "guarantees",

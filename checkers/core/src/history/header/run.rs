@@ -85,11 +85,11 @@ pub struct ScenarioSummary {
 /// When the client library of a run may give up on retriable errors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClientLimits {
-    /// The number of failed requests after which it may.
+    /// The number of failed requests after which the library may give up.
     pub retries: u32,
     /// The time after which one request can count as failed, in milliseconds.
     pub request_timeout_ms: u64,
-    /// The shortest timeout after which it may, in milliseconds.
+    /// The shortest timeout after which the library may give up, in milliseconds.
     pub timeout_ms: u64,
 }
 

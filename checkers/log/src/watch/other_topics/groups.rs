@@ -68,7 +68,8 @@ fn overtaken(
     found.given(consumers)
 }
 
-/// The group's lag is no bound, because compaction also removes the records that are still to come.
+/// Assesses a topic that became compacted while `group` was behind. The lag does not bound the
+/// loss, because compaction can also remove records that are written later.
 fn compactable(event: &WatchEvent, group: &str, records: u64) -> Assessment {
     let clause = format!(
         "{} had become compacted while group {group} had a lag of {}",

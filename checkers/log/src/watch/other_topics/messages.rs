@@ -46,7 +46,7 @@ pub fn describe_change(event: &WatchEvent) -> Option<String> {
             }
             clause
         }
-        // Its finding says that nobody deleted it.
+        // A topic that vanished was not deleted, and its finding already says so.
         WatchedChange::Gone(gone) if gone.has_vanished => return None,
         WatchedChange::Gone(gone) if gone.is_recreated => {
             format!("{topic} had been deleted and created again")

@@ -44,8 +44,9 @@ pub fn is_watched(anomaly: Anomaly) -> bool {
     severity(anomaly).is_some()
 }
 
-/// Says what is not known about the first undecided finding, if all of those are of other topics. What
-/// they leave open is what happened, and not whether it is permitted.
+/// Returns the evidence of the first undecided finding, if all undecided findings are about watched
+/// topics. Such a finding is undecided because the polls do not show what happened, so the usual
+/// reason, that it may be permitted, would be wrong.
 pub(crate) fn open_question(findings: &[Finding]) -> Option<Reason> {
     let all = findings.iter();
     let mut undecided = all.filter(|finding| finding.permitted == Permitted::Undecided);
@@ -69,7 +70,8 @@ pub(crate) struct OtherTopics {
     pub followed: TopicsFollowed,
     pub findings: Vec<Finding>,
     pub impacts: Vec<Impact>,
-    /// The complaint that nothing happened to the probe topic, if the findings make it moot.
+    /// The not-tested entry that says that nothing changed in the cluster. It is set only if events
+    /// in the other topics show that something did, so that `amend` can remove it.
     refuted: Option<NotTested>,
 }
 
@@ -95,7 +97,8 @@ impl OtherTopics {
         })
     }
 
-    /// Makes what the run did not test in its own topic into what the whole watch did not test.
+    /// Extends `not_tested`, which covers only the probe topic, to the whole watch. Removes the
+    /// entry that the other topics refute, and adds their own entries.
     pub(crate) fn amend(&self, not_tested: &mut Vec<NotTested>) {
         not_tested.retain(|untested| Some(untested) != self.refuted.as_ref());
         not_tested.extend(self.not_tested());
@@ -277,7 +280,8 @@ pub fn evaluate_event(event: &WatchEvent, guarantees: &Guarantees) -> Vec<Findin
 /// With `--strict`, every loss is forbidden, but not one that may not have happened.
 pub(crate) fn apply_strict(finding: Finding, guarantees: &Guarantees) -> Finding {
     let is_loss = match finding.permitted {
-        // Only the cause of a truncation can be undecided.
+        // An undecided truncation is still a certain loss, because only its cause is unknown. Any
+        // other undecided finding may not be a loss at all.
         Permitted::Undecided => finding.anomaly == Anomaly::LogTruncation,
         Permitted::Yes | Permitted::No => {
             is_watched(finding.anomaly) && Effect::of(finding.anomaly) == Effect::Loss

@@ -99,8 +99,9 @@ fn extent(log: &ShortLog, first: i64, amount: Amount) -> String {
     )
 }
 
-/// A leader lacks committed records only if it never had them, its disk lost them, or it followed
-/// another leader that lacked them.
+/// Decides a truncation, and returns its cause and recommendation. A leader can lack committed
+/// records in only three ways: it never had them, its disk lost them, or it followed another leader
+/// that lacked them.
 fn decide(event: &WatchEvent, log: &ShortLog) -> (Permitted, Cause, Option<Recommendation>) {
     if event.topic_id.is_none() {
         let text = "The brokers report no topic ids, so the topic may have been recreated.";

@@ -13,7 +13,8 @@ use plimsoll_console::numbers::{duration_ms, outage_ms, setting_ms};
 
 /// The longest gap between two requests that is still likely to be chance.
 const CHANCE_NS: u64 = 1000 * MS;
-/// Two outages can both be part of one failover.
+/// The fewest outages that count as recurring. Two are not enough, because one failover can cause
+/// both.
 const RECURRING_MIN: usize = 3;
 
 /// The start and the end of an outage, in nanoseconds since the start of the run.
@@ -143,7 +144,7 @@ pub(super) fn of_writes(
     if sites.down_until_replaced_ms().is_some() {
         return DowntimeFigure::Open(Until::Replaced);
     }
-    // The reports on sites give this recovery time, and the two must not differ.
+    // Use the recovery time that the report on sites shows, so that the two figures agree.
     match sites.resumed_after_destruction_ms() {
         Some(ms) => DowntimeFigure::Measured { ms },
         None => worst_partition(&outages.outages_ns, None, script),
@@ -160,7 +161,9 @@ pub(super) fn of_reads(verdict: &LogVerdict, script: &Script<'_>) -> DowntimeFig
     for key in outages.by_partition.keys() {
         let heals = script.heals.iter();
         for heal in heals.filter(|heal| script.had_misleading_leader(key, heal)) {
-            // Whether a refresh falls within a shorter fault depends on when the scenario began it.
+            // If the fault is shorter than the refresh interval, it is chance whether consumers
+            // refresh their metadata during it. The downtime is then reported as open instead of
+            // measured.
             let figure = if limit_ms > heal.time_ns.saturating_sub(heal.fault.from_ns) / MS {
                 DowntimeFigure::Open(Until::Refresh { limit_ms })
             } else {
@@ -188,7 +191,9 @@ pub(super) fn waits_for_lag(outages: &Downtime, script: &Script<'_>) -> bool {
     all.any(|outage| staged_ns(*outage, script) >= MIN_OUTAGE_NS)
 }
 
-/// `metadata_age_ms` bounds the outage of clients that a replaced leader answers without an error.
+/// Returns the downtime figure of the worst of `partitions`. `metadata_age_ms` is the clients'
+/// metadata refresh interval, which bounds an outage in which a deposed leader keeps responding
+/// without an error.
 fn worst_partition(
     partitions: &BTreeMap<String, Spans>,
     metadata_age_ms: Option<u64>,
@@ -227,17 +232,19 @@ fn recovery_ns(to_ns: u64, heal: &Heal<'_>, script: &Script<'_>) -> u64 {
             .fold(heal.time_ns, u64::max)
 }
 
-/// Returns whether an outage is that of the fault of `heal`, and lasted until then. Clients with few requests
-/// have brief outages by chance, so one that only just precedes the heal of a long fault does not count.
+/// Returns whether `heal` ended the outage: its fault caused the outage, and the outage was still
+/// going on at the heal. Clients with few requests have brief outages by chance, so an outage that
+/// begins just before the heal of a long fault does not count.
 fn has_ended(heal: &Heal<'_>, (from_ns, to_ns): Outage) -> bool {
     let is_certain =
         from_ns < heal.fault.installed_ns + CHANCE_NS || from_ns + CHANCE_NS < heal.time_ns;
-    // A step that waits for the end of an outage lets the heal follow at that very moment.
+    // The outage must end strictly after the heal. If a step waits for the outage to end, the heal
+    // can have the same time as that end.
     is_certain && from_ns < heal.time_ns && heal.time_ns < to_ns
 }
 
-/// Returns the longest of the sorted `outages` under the fault of `heal`, if they kept coming back until then.
-/// One that takes most of the fault is no longer one of many.
+/// Returns the longest of the sorted `outages` during the fault of `heal`, if they kept recurring
+/// until the heal. Returns `None` if one outage lasted for half of the fault or more.
 fn longest_recurring_ms(outages: &[Outage], heal: &Heal<'_>) -> Option<u64> {
     let fault_ns = heal.fault.from_ns..heal.time_ns;
     let within = Vec::from_iter(outages.iter().filter(|(from, _)| fault_ns.contains(from)));

@@ -15,7 +15,7 @@ use plimsoll_console::numbers::count;
 const SECOND: u64 = 1_000 * MS;
 /// Records arrive at random. A pause of this many mean gaps happens by chance once in 20,000 times.
 const PAUSE_GAPS: u64 = 10;
-/// Fewer records show no rate.
+/// The fewest lost records from which a rate of loss is computed.
 const OPEN_RECORDS_MIN: usize = 3;
 
 /// How many records were lost. The variants are ordered from the least to the most severe.
@@ -115,8 +115,9 @@ pub(super) fn of_log(verdict: &LogVerdict, script: &Script<'_>) -> LossFigure {
     }
     let of_lost = measures.lost.iter().filter_map(|record| {
         let cause = &measures.causes[record.cause];
-        // What a bug loses follows no rule. `--strict` forbids what the settings permit, too, and the loss of
-        // a container's data is forbidden without being a bug.
+        // An exposure describes only a loss with a predictable extent, which a bug does not have.
+        // Besides a permitted loss, two forbidden ones are not bugs: the loss of a container's
+        // data, and a loss with a known cause under `--strict`.
         let has_rule = cause.permitted == Permitted::Yes
             || cause.kind == CauseKind::DiskLoss && !cause.faults.is_empty()
             || verdict.guarantees.strict && !cause.kind.is_unknown();
@@ -135,9 +136,10 @@ pub(super) fn of_log(verdict: &LogVerdict, script: &Script<'_>) -> LossFigure {
     }
 }
 
-/// Returns the length of the time in which the lost records were acknowledged, unless one of them waited
-/// that long. A leader that resumes after a pause acknowledges its waiting requests at once, and that
-/// moment says nothing about when they were written.
+/// Returns the length of the period in which the lost records were acknowledged. Returns `None` if
+/// one of them waited at least that long for its acknowledgment. A leader that resumes after a
+/// pause acknowledges all waiting requests at once, so the period would not show when they were
+/// written.
 fn span_ms(verdict: &LogVerdict) -> Option<u64> {
     let lost = verdict.measures.lost.iter();
     let waits_ns = lost.map(|record| record.acked_ns.saturating_sub(record.missing.sent_ns));
@@ -203,8 +205,9 @@ fn rate_until(heal: &Heal<'_>, acks_ns: &[u64]) -> Option<f64> {
     (!has_paused).then(|| SECOND as f64 / gap_ns as f64)
 }
 
-/// Returns the rate of the sorted sends in records per second, if they kept going missing until `heal`. No
-/// response paces them, so they can go missing in bursts, and at a node that does not run.
+/// Returns the rate at which records sent with `acks=0` went missing, in records per second, if
+/// that continued until `heal`. `sent_ns` must be sorted. These sends do not wait for a response,
+/// so they can go missing in bursts, and even while their node is down.
 fn missing_rate(heal: &Heal<'_>, sent_ns: &[u64]) -> Option<f64> {
     let fault_ns = heal.fault.from_ns..heal.time_ns;
     let during = Vec::from_iter(sent_ns.iter().filter(|ns| fault_ns.contains(ns)));
@@ -219,7 +222,8 @@ fn missing_rate(heal: &Heal<'_>, sent_ns: &[u64]) -> Option<f64> {
     is_due.then(|| (during.len() as u64 * SECOND) as f64 / length_ns as f64)
 }
 
-/// Returns the records that `record` is one of, if the steps decided how many of those there were.
+/// Returns which kind of records the failure that lost `record` puts at risk, if the scenario's
+/// steps determined how many such records there were.
 fn exposure(record: &LostRecord, cause: &LossCause, script: &Script<'_>) -> Option<Exposure> {
     if let Some(exposure) = lag_exposure(&record.key, record.acked_ns, script) {
         return Some(exposure);

@@ -81,7 +81,8 @@ impl Figures {
         {
             figures.open(stall, is_log);
         }
-        // Its outage had no end, and not even our healing gave it one.
+        // If the whole topic is gone, the outage never ended, not even at the heal. There is no
+        // downtime figure for that.
         let mut gone = history.observations::<TopicGone>();
         if gone.any(|(_, gone)| gone.is_whole_topic) {
             (figures.write_downtime, figures.read_downtime) = (None, None);
@@ -89,8 +90,9 @@ impl Figures {
         figures
     }
 
-    /// Opens the downtime of the clients that a step waited for in vain. Only a log shows whether consumers
-    /// were served while there was nothing to read, and without a running replica they cannot be.
+    /// Marks the downtime of the clients in `stall` as lasting until the heal. A stall of producers
+    /// also marks the read downtime in two cases: no replica was running, or the workload is not a
+    /// log, and so cannot show that consumers were served while there was nothing to read.
     fn open(&mut self, stall: &Stall, is_log: bool) {
         let open = |figure: &mut Option<DowntimeFigure>| {
             if !figure.is_some_and(DowntimeFigure::is_open) {

@@ -47,8 +47,9 @@ impl<'a> Script<'a> {
             lags: Vec::new(),
             heals: Vec::new(),
         };
-        // The clients stop there, which also ends their outage under a fault that is never healed. That
-        // outage has the same end, so the moment before it counts.
+        // The clients stop when the heal phase begins, which also ends an outage under a fault that
+        // no step healed. Use the millisecond before, so that the outage is seen to outlast that
+        // moment.
         let stop = history.phase_start(Phase::Heal);
         let clients_stop_ns = stop.map(|op| op.time.saturating_sub(MS));
         for fault in timeline.faults.iter() {
@@ -88,8 +89,9 @@ impl<'a> Script<'a> {
         self.header?.consumer_metadata_age_ms
     }
 
-    /// Returns what the replaced leader of partition `key` took itself for at `heal`, if only old metadata
-    /// kept clients with it. It was cut off from the other nodes, but not from them.
+    /// Returns the role that the deposed leader of partition `key` reported at `heal`, if clients
+    /// kept using it only because their metadata was out of date. That is the case if a network
+    /// partition separated it from the other nodes, but not from the clients.
     pub fn stale_role(&self, key: &str, heal: &Heal<'_>) -> Option<Role> {
         if heal.fault.description.effect != FaultEffect::Partition || self.has_pinned_clients() {
             return None;
@@ -104,12 +106,14 @@ impl<'a> Script<'a> {
         })
     }
 
-    /// Returns whether such a replaced leader still took itself for the leader at `heal`.
+    /// Returns whether a deposed leader of partition `key`, which clients could still reach, still
+    /// claimed to lead at `heal`.
     pub fn had_misleading_leader(&self, key: &str, heal: &Heal<'_>) -> bool {
         (self.stale_role(key, heal)).is_some_and(|role| role.is_leader)
     }
 
-    /// Such a client cannot reach the new leader, whatever it knows.
+    /// Returns whether any client shares a node's side of every network partition. Such a client
+    /// cannot reach a new leader on the other side, even with current metadata.
     fn has_pinned_clients(&self) -> bool {
         self.header.is_some_and(|header| {
             let mut locations = header.clients.values().flat_map(|client| &client.location);
@@ -118,7 +122,9 @@ impl<'a> Script<'a> {
     }
 }
 
-/// Returns `None` for a fault that ended by itself, as an operation does.
+/// Returns when `fault` stopped affecting the clients: when its heal began, or when the clients
+/// stopped, whichever came first. Returns `None` for a fault that ended by itself before that, such
+/// as a maintenance operation.
 fn end_for_clients_ns(fault: &FaultWindow, clients_stop_ns: Option<u64>) -> Option<u64> {
     let stop_ns = clients_stop_ns.filter(|ns| fault.contains(*ns));
     fault.heal_began_ns.into_iter().chain(stop_ns).min()

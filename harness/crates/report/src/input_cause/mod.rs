@@ -16,9 +16,9 @@ pub const STYLESHEET: &str = include_str!("../../assets/sequence.css");
 const PAYLOAD_CHARS_MAX: usize = 400;
 const MALFORMED_CAPTION: &str = "Its payload, which plimsoll made unreadable on purpose";
 
-/// Returns the fix, the life of the finding's example, its `payload` if that is known, and the log.
-/// It needs no fix if the headline has that. A page has the life as a sequence diagram, and any other
-/// format as a list.
+/// Returns the blocks for one cause: the fix if `needs_fix` is set, the life of the example input,
+/// its `payload` if that is known, and the log. Clear `needs_fix` if the headline already shows the
+/// fix. A page shows the life as a sequence diagram, and any other format as a list.
 pub fn evidence(
     found: &CauseSummary,
     needs_fix: bool,
@@ -81,7 +81,8 @@ fn escape_binary(bytes: &[u8]) -> String {
     text
 }
 
-/// Returns the blocks of a run's report for one cause. It needs no fix if the headline has that.
+/// Returns the blocks of a run's report for one cause. Clear `needs_fix` if the headline already
+/// shows the fix.
 pub(crate) fn of_run(found: &CauseSummary, needs_fix: bool, is_page: bool) -> Vec<Block> {
     let heading = format!("{}: {}", found.anomaly, found.kind.title());
     let mut blocks = vec![Block::Heading(Item::from(heading))];

@@ -75,7 +75,8 @@ impl Change {
         }
     }
 
-    /// Returns whether it is news by itself. The others follow whenever a broker goes or returns.
+    /// Returns whether the change is worth reporting by itself. The other kinds happen whenever a
+    /// broker stops or returns.
     pub fn is_major(&self) -> bool {
         !matches!(
             self.kind,
@@ -305,8 +306,10 @@ pub(super) fn summary(changes: &[Change], leader_changes: u64, isr_shrinks: u64)
     }
 }
 
-/// One outage can show in both ways. A brief one ends before the broker is unlisted, and if every
-/// broker stops, none is left to report that the others have gone.
+/// Counts the outages of brokers. An outage can show as a broker that left the metadata, as one
+/// that stopped responding, or as both, so each broker contributes the larger of the two counts. A
+/// brief outage ends before the broker is unlisted, and if every broker stops, none is left to
+/// report that the others have gone.
 fn count_outages(changes: &[Change]) -> u64 {
     let mut by_node: BTreeMap<&str, (u64, u64)> = BTreeMap::new();
     for change in changes {

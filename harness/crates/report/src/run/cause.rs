@@ -40,7 +40,8 @@ pub(super) fn explain(finding: &Finding) -> String {
     if let Some(reason) = &finding.reason {
         return findings::reason_sentence(reason);
     }
-    // The evidence of any other finding only says why its component was named.
+    // Only these findings have evidence that explains what happened. The evidence of the others
+    // only says why their component is responsible.
     if finding.cause.component == Component::Configuration || is_watched(finding.anomaly) {
         return finding.cause.evidence.clone();
     }

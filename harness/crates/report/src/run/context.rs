@@ -133,7 +133,7 @@ impl Context<'_> {
         }
     }
 
-    /// Lists them with their reasons.
+    /// Lists the kinds of fault that were requested but never injected, each with the reason.
     pub fn uninjected_faults(&self) -> Block {
         let faults = self.uninjected();
         Block::List(faults.iter().map(|fault| fault.describe().into()).collect())

@@ -48,7 +48,8 @@ pub(super) fn settings_of(recommendation: Recommendation) -> Option<SaferSetting
 pub(super) fn is_covered(finding: &Finding, shows: Option<Recommendation>) -> bool {
     let own = finding.recommendation;
     match shows.and_then(settings_of).zip(own.and_then(settings_of)) {
-        // The headline's settings are those against all losses together. Only a retry needs more.
+        // The headline's settings already prevent all losses together. A finding adds to them only
+        // if it needs idempotence, and the headline does not recommend that.
         Some((shown, own)) => {
             shown.contains(SaferSetting::Idempotence) || !own.contains(SaferSetting::Idempotence)
         }
@@ -66,8 +67,9 @@ fn against_every_loss(context: &Context<'_>) -> Option<SaferSettings> {
     configured.settings_against_events(&verdict.measures.causes)
 }
 
-/// Records that were sent with acks=0 have findings only if a consumer had read them. Those were committed,
-/// so acks=all alone would not have saved them.
+/// Returns the settings that prevent the loss of records that were sent with `acks=0`. Such a
+/// record has a finding only if a consumer had read it. It was then committed, so `acks=all` alone
+/// would not have saved it, and the finding's own settings are added.
 fn against_unacknowledged_loss(verdict: &LogVerdict) -> Option<SaferSettings> {
     let uncommitted = (verdict.guarantees).settings_against_loss(&[CauseKind::LeaderChange])?;
     let mut all = Vec::from(uncommitted);
@@ -121,7 +123,8 @@ pub(super) fn add(headline: &mut Headline, context: &Context<'_>) {
     }
 }
 
-/// Returns `settings` and the one that they rely on, which the headline's fix names too.
+/// Returns `settings`, with `min.insync.replicas=2` added if they rely on it. The headline's fix
+/// also names that setting.
 pub(super) fn with_prerequisite(settings: SaferSettings, context: &Context<'_>) -> SaferSettings {
     let is_needed = context
         .guarantees()

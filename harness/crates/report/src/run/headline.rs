@@ -104,7 +104,8 @@ fn caveat(context: &Context<'_>) -> String {
                 format!("These faults did not run: {kinds}."),
             )
         }
-        // An inconclusive run has this among its reasons, and a pipeline's among its notes.
+        // Only a log with a violation needs the missing features here. An inconclusive run lists
+        // them among its reasons, and a pipeline among its notes.
         (Validity::Invalid, AnyVerdict::Log(_)) => {
             sentence(&missing_features(context.history).unwrap_or_default())
         }
@@ -136,7 +137,8 @@ fn conclude(mut headline: Headline, context: &Context<'_>) -> Headline {
     headline
 }
 
-/// Leads with how far the run got. What it showed until then only qualifies that.
+/// Returns the headline of an interrupted run. Its text says when the run stopped, and the result
+/// `so_far` moves to the explanation and the cause.
 fn interrupted(so_far: Headline, context: &Context<'_>, stopped: String) -> Headline {
     let (shown, not_tested) = if context.verdict.valid() == Validity::Valid {
         (format!("Up to that point: {}", so_far.text), String::new())

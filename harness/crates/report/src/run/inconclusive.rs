@@ -139,7 +139,8 @@ fn fix(context: &Context<'_>, reasons: &[&NotTested]) -> String {
     }
     // A history of another tool has no logs, and we cannot repeat the user's own test.
     let is_our_run = context.meta.header.setup.is_some() && !context.events.timeline.is_from_proxy;
-    // After a stall, no fault was left that could excuse the cluster.
+    // A scenario that ended in a stall timed out while no fault was active, so the fix for an
+    // unfinished scenario does not apply to it.
     let mut ends = context.history.observations::<ScenarioIncomplete>();
     let fix = if ends.any(|(_, end)| end.stall.is_none()) {
         AFTER_UNFINISHED_SCENARIO

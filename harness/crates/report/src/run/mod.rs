@@ -335,7 +335,8 @@ impl<'h> RunReport<'h> {
 
     fn document(&self, context: &Context<'_>) -> Document {
         let mut document = match (inconclusive::failed_start(context), &self.verdict) {
-            // Tables of zeros would look like a result.
+            // A run that failed to start gets only a headline, because tables of zeros would look
+            // like measurements.
             (Some(headline), _) => Document::new(headline),
             (None, AnyVerdict::Log(verdict)) => log::document(context, verdict),
             (None, AnyVerdict::KeyValue(verdict)) => key_value::document(context, verdict),

@@ -107,7 +107,8 @@ fn obstacle(
     (needs_minimum && (1..minimum).contains(&size)).then_some(Obstacle::SmallIsr(size))
 }
 
-/// Recommends what an audit tries first, if every write needs every replica.
+/// Sets the fix for an outage in which the ISR was too small. If every write needs every replica,
+/// it is the change that an audit tries first.
 fn add_fix(headline: &mut Headline, settings: &Settings) {
     let replicas = settings.replication_factor;
     if settings.min_insync < replicas {

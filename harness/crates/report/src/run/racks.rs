@@ -41,7 +41,8 @@ pub(super) fn follower_reads(context: &Context<'_>) -> Section {
     Section::new("Follower reads", blocks.collect())
 }
 
-/// `is_lower_bound` says that the reads of a client library around a leader change may be missing.
+/// Says how many reads followers served. `is_lower_bound` means that the count may omit the reads
+/// of a client library around a leader change.
 fn describe(observed: FollowerReads, is_lower_bound: bool) -> String {
     let reads = counted(observed.reads, "read");
     let bound = if is_lower_bound { "at least " } else { "" };

@@ -176,7 +176,8 @@ impl SiteMap {
         }
     }
 
-    /// Returns the number of partitions, as far as a replica of the last one was observed.
+    /// Returns the number of partitions, which is taken from the highest partition that has an
+    /// observed replica.
     pub(super) fn partition_count(&self) -> u16 {
         let nodes = self.sites.iter().flat_map(|site| &site.nodes);
         let partitions = nodes.flat_map(|node| node.leads.iter().chain(&node.follows));

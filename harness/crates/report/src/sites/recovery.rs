@@ -28,7 +28,8 @@ impl<'a> SiteRecovery<'a> {
     pub const LEGEND: &'static str = "Recovery time runs from the start of a fault on a site until every \
         partition has acknowledged a write.";
 
-    /// Returns one for each site that was down or destroyed, and one for each side of a cut.
+    /// Returns a recovery for each site that was down or destroyed, and for each side of a network
+    /// partition between sites.
     pub fn all(measures: &'a SiteMeasures) -> Vec<Self> {
         let new = |site: &'a str, fault: Fault<'a>, writes: Option<SiteWrites>| Self {
             site,

@@ -32,7 +32,7 @@ impl Activity {
         Self::select(history, verdict, axis, |_| true)
     }
 
-    /// Counts only those of them that are selected.
+    /// Counts only the operations that `is_selected` accepts. For a log, only sends are counted.
     pub fn select(
         history: &History,
         verdict: &AnyVerdict,

@@ -64,7 +64,8 @@ pub struct TimelineGroup<'a> {
 }
 
 impl SmallTimeline {
-    /// It is empty if the history has no writes, as after a streaming check.
+    /// Summarizes a run. The timeline is empty if the history has no writes, as after a streaming
+    /// check.
     pub(crate) fn new(history: &History, events: &RunEvents<'_>, verdict: &AnyVerdict) -> Self {
         let axis = TimeAxis {
             end_ns: events.end_ns,

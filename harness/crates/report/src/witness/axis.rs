@@ -4,9 +4,11 @@
 //! readable. The gaps between segments have a fixed width.
 
 const MAX_SEGMENTS: usize = 6;
-/// An idle period is omitted only if it takes this share of the whole axis,
+/// An idle period is omitted only if it takes at least this share of the whole axis, or
+/// `DOMINANT_SHARE` of its segment.
 const MIN_SHARE_OF_AXIS: f64 = 0.001;
-/// or this share of its segment.
+/// An idle period that takes this share of its segment can be omitted even if it is shorter than
+/// `MIN_SHARE_OF_AXIS`.
 const DOMINANT_SHARE: f64 = 0.95;
 /// The width of a gap, in percent of the axis.
 const GAP: f64 = 4.0;

@@ -120,7 +120,8 @@ fn fault_labels(scene: &Scene<'_>) -> Vec<(usize, f64, String)> {
     labels
 }
 
-/// Includes the period, because a fault can begin or end in a gap, where the axis has no scale.
+/// Returns the label of `fault` with its start and end times. The axis cannot show those if the
+/// fault begins or ends in a gap.
 fn label_with_period(fault: &FaultWindow) -> String {
     let label = truncate(&fault_label(fault), MAX_FAULT_CHARS);
     let from = fault.from_ns as f64 / 1e9;

@@ -101,7 +101,8 @@ fn reconcile(out: &Path, reuses_entries: bool) -> anyhow::Result<Vec<Entry>> {
             ..entry
         }));
     }
-    // The trend outlives the directories, which CI systems do not keep.
+    // Keep the entries of deleted soaks, so that the trend survives on CI systems that do not keep
+    // result directories.
     let deleted_soaks = known.into_values().filter(|entry| entry.trend.is_some());
     entries.extend(deleted_soaks.map(|entry| Entry {
         link: None,
@@ -160,6 +161,7 @@ fn read_index(file: &Path) -> anyhow::Result<BTreeMap<String, Entry>> {
         .collect())
 }
 
+/// Returns the modification time of a result, unless it is too recent to detect further changes.
 /// Results are written by creating or renaming files, which changes their directory's timestamp.
 fn settled_modification_ns(item: &DirEntry) -> Option<u64> {
     let modified = item.metadata().ok()?.modified().ok()?;

@@ -23,7 +23,8 @@ const HEADER_BYTES_MAX: u64 = 1 << 20;
 struct StoredTest {
     started_utc: String,
     seed: u64,
-    /// Parsed one by one, because another version or program may have had other options.
+    /// The options as text. They are parsed one by one and unknown ones are skipped, because
+    /// another version or program may have written them.
     #[serde(default)]
     options: Vec<String>,
     scenario: Option<IgnoredAny>,

@@ -36,7 +36,8 @@ impl Replicas {
         self.isr().is_some_and(|isr| isr.len() == 1)
     }
 
-    /// Returns whether `nodes` have every ISR member, and those are only one or not all replicas.
+    /// Returns whether `nodes` include the leader and every ISR member, and the ISR has either a
+    /// single member or fewer members than there are replicas.
     pub fn has_shrunk_to(&self, nodes: &[String]) -> bool {
         let ids = Vec::from_iter(nodes.iter().filter_map(|node| self.by_node.get(node)?.id));
         let mut isr = self.isr().into_iter().flatten();
@@ -56,7 +57,8 @@ impl Replicas {
         replicas.filter_map(move |(node, replica)| is_out(replica.id?).then_some(node))
     }
 
-    /// A log that a fault has shortened was not truncated.
+    /// Forgets the last log end of `node`, so that a log that a fault has shortened does not count
+    /// as truncated.
     pub fn forget_log_end(&mut self, node: &str) {
         if let Some(replica) = self.by_node.get_mut(node) {
             replica.log_end = None;
@@ -129,7 +131,8 @@ impl Replicas {
     }
 }
 
-/// Takes the id of the leader after `last`, which is `None` if the partition is offline.
+/// Adds the situations that a change of leadership reaches. `leader` is the successor of the leader
+/// in `last`, or `None` if the partition is offline.
 fn observe_successor(last: &Leadership, leader: Option<i64>, reached: &mut BTreeSet<Situation>) {
     if leader.is_none_or(|id| !last.isr.contains(&id)) {
         reached.insert(Situation::NoInSyncReplica);

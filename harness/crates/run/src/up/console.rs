@@ -25,7 +25,8 @@ use super::results::{Results, Scope, log_verdict};
 use crate::context::Run;
 
 const PARENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// The waits after the signal that stops an orphan's run, and after the one that aborts it.
+/// After the parent has died, how long to wait after each of two SIGTERMs. The first stops the run,
+/// and the second aborts it.
 const ORPHAN_WAITS: [Duration; 2] = [Duration::from_millis(400), Duration::from_secs(2)];
 
 /// What happened in the current run.
@@ -124,7 +125,8 @@ impl Console {
         run: Run<'_>,
     ) -> anyhow::Result<()> {
         for record in &log_verdict(report)?.measures.lost {
-            // A later history would lack the cause of this loss.
+            // Do not check this record again in a later run, whose history would lack the cause of
+            // the loss.
             self.ledger.borrow_mut().forget(record.value);
         }
         let scope = self.run.borrow().scope.clone();

@@ -50,7 +50,7 @@ pub(crate) fn serve(executor: &mut Executor<'_>, spec: &RunSpec) -> anyhow::Resu
             }
             (Ending::Close, Some(dir)) => point_latest(dir),
             (Ending::Close, None) => {
-                // It points to a run that was discarded.
+                // The link points to a run that was discarded.
                 let _ = std::fs::remove_file(&link);
                 earlier.as_deref().into_iter().for_each(point_latest);
                 say!("plimsoll: stopped before any record or fault, so there is no report");
@@ -78,7 +78,8 @@ fn run(
     if outcome.as_ref().is_ok_and(|outcome| outcome.stopped) {
         console.close();
     }
-    // The history has them now, and the next test begins as soon as this one gets its response.
+    // The history now has the missing features. Clear them before responding to the reset, because
+    // the next test begins as soon as the response arrives.
     if matches!(console.run.borrow().ending, Ending::Reset { .. }) {
         executor.cluster.info().missing_features.clear()?;
     }

@@ -74,7 +74,8 @@ impl RunFindings {
             .findings
             .iter()
             .filter(|finding| finding.is_violation());
-        // The findings list only the first losses.
+        // The findings list only the first lost records, so the partitions with a forbidden loss
+        // are taken from the full list.
         let losses = lost
             .iter()
             .filter(|record| causes[record.cause].permitted == Permitted::No);
@@ -174,7 +175,8 @@ impl Results {
             (Ending::Reset { .. }, unchecked) => response["unchecked"] = unchecked.into(),
             (_, left_out) => warnings.extend(left_out),
         }
-        // A check that fails says enough, and a reset speaks only of the faults since the last check.
+        // Warn about faults that tested nothing only after a check that passes, or at a reset if
+        // there were faults since the last check. Any other check already reports a problem.
         let warns_of_idle_faults = match ending {
             Ending::Reset { .. } => !timeline.is_empty(),
             Ending::Check | Ending::Close => valid == Validity::Valid,
@@ -192,7 +194,7 @@ impl Results {
         Ok((valid, response))
     }
 
-    /// Warns if no fault tested anything in `scope`, where no check was inconclusive for that reason.
+    /// Returns a warning if none of the faults tested a topic in `scope`.
     fn idle_faults(&self, scope: &Scope) -> Option<String> {
         FaultRequests::none_tested(&self.faults, &|topic| scope.has_topic(topic))
             .map(|sentence| format!("{sentence}."))
@@ -253,7 +255,8 @@ impl Results {
         let reason = conclusion.reason();
         let label = |run: &&RunFindings| format!("From an earlier check:\n{}", run.summary);
         let mut summary = Vec::from_iter(earlier.iter().map(label));
-        // The verdict of a run without findings would contradict one that has another source.
+        // If the result comes from an earlier run or from another reason, the summary of this run
+        // would contradict it. It is then shown only if this run has a loss or a violation.
         let stands_alone = reason.as_deref() == verdict.reason() && earlier.is_empty();
         let has_loss = !current.lost.is_empty() || current.missing > 0;
         if stands_alone || has_loss || verdict.valid() == Validity::Invalid {

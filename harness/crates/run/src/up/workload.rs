@@ -173,7 +173,8 @@ impl Server {
         {
             let kept = console.initial_topics.borrow().clone();
             topics.delete_except(&kept).await?;
-            // What a leftover producer wrote meanwhile was deleted, and not lost.
+            // Discard the requests that arrived in the meantime. The records of a leftover producer
+            // were deleted with their topics, and must not count as lost.
             (0..events.len()).for_each(|_| _ = events.try_recv());
         }
         console.run.replace(run);
@@ -232,7 +233,9 @@ impl Server {
                 Ok(Request::Step(step)) => {
                     let is_fault = matches!(step.action, Action::Inject { .. });
                     let result = self.step(*step, topics).await;
-                    // A refused fault leaves no name to heal, but a loop that failed halfway can.
+                    // Keep the fault names that the step defined, unless it was a single fault that
+                    // was refused. A loop that failed halfway may have injected faults that still
+                    // need to be healed.
                     if result.is_ok() || !is_fault {
                         console.parser.replace(parser);
                     }

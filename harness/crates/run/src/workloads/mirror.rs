@@ -11,8 +11,8 @@ use super::library::library_plan;
 use super::{bind, clients, log_config, session_settings};
 use crate::context::Run;
 
-/// More records than a partition gets while a mirror's translated offsets go stale, and few enough for
-/// one batch.
+/// The number of records with which the source topic is padded. It exceeds what a partition gets
+/// while a mirror's translated offsets go stale, and still fits into one batch.
 const PADDING: usize = 30_000;
 
 pub fn workload(run: Run<'_>, codec: KafkaCodec) -> anyhow::Result<BoundWorkload> {

@@ -48,7 +48,8 @@ fn kafka_log(run: Run<'_>, codec: KafkaCodec) -> BoundWorkload {
     let clients = clients(run);
     let client = run.cluster.kafka_client(topic);
     let mut transport = LogTransport::new(client.clone(), library::library_plan(run, &clients));
-    // Our own consumers would take the faults that are meant for the library's first requests.
+    // Our own clients bypass the proxy if the library starts on demand. Otherwise our consumers
+    // would trigger the request faults that are meant for the library's first requests.
     if let Some(proxy) = &run.cluster.proxy
         && !library::starts_on_demand(run)
     {

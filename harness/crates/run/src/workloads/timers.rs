@@ -34,7 +34,8 @@ fn library_timers(run: Run<'_>) -> impl Iterator<Item = (String, u64)> {
         .filter_map(|(name, ms)| Some((name, ms.parse().ok()?)))
 }
 
-/// An eager client of ours gives up on a silent node much sooner than a library does.
+/// Returns the non-default timeouts of plimsoll's own clients. Unless they behave as Java's do,
+/// they give up on an unresponsive node much sooner than a client library.
 fn raw_client_timers(run: Run<'_>) -> Vec<(String, u64)> {
     let options = run.options;
     let description = &run.cluster.system.description;

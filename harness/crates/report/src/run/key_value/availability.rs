@@ -9,8 +9,8 @@ use plimsoll_console::numbers::{duration_ms, share};
 
 /// An available side completes at least this share of operations within the deadline.
 pub(super) const MIN_YIELD: f64 = 0.99;
-/// It also responds for this share of the time. A blocked client sends few requests, so a long outage
-/// can leave the yield high.
+/// An available side serves requests for at least this share of the time. The yield alone is not
+/// enough: a blocked client sends few requests, so a long outage can leave the yield high.
 const MIN_UPTIME: f64 = 0.9;
 
 /// Describes the availability of each side during partitions, and what was not tested.

@@ -171,7 +171,8 @@ fn downtime_of_pass(context: &Context<'_>) -> String {
 
 /// Describes the main anomaly, with the number of records if that was measured.
 fn describe_anomaly(context: &Context<'_>, verdict: &LogVerdict) -> String {
-    // The sentences about the other topics say more.
+    // The headline describes an anomaly in a watched topic in more detail elsewhere, in
+    // `other_topics.rs`.
     if main_anomaly(context).is_some_and(is_watched) {
         return String::new();
     }
@@ -196,7 +197,8 @@ fn loss(context: &Context<'_>, verdict: &LogVerdict, comment: &str) -> Headline 
     let verb = was_or_were(measures.lost_acked);
     let scope = scope(context);
     let (highlight, lost) = match &context.figures.loss {
-        // The count says only how long the fault was, and a reader would quote it.
+        // Show the rate instead of the count. The count depends only on how long the fault lasted,
+        // so it would mislead a reader who quotes it.
         Some(LossFigure::Open {
             records_per_s,
             limit,
@@ -268,7 +270,8 @@ fn failed_restart(context: &Context<'_>, measures: &Measures) -> String {
     )
 }
 
-/// Names the topic that the counts of a watch are about. It knows the acknowledgments of no other.
+/// Returns " in the probe topic" for a watch, and otherwise an empty string. A watch sees
+/// acknowledgments only in its probe topic, so its counts cover no other.
 fn scope(context: &Context<'_>) -> String {
     text_if(context.is_watch(), " in the probe topic")
 }

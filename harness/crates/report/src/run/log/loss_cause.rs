@@ -55,7 +55,8 @@ pub(super) fn describe(context: &Context<'_>, verdict: &LogVerdict) -> String {
     join([&why, &example, &event.evidence], " ")
 }
 
-/// Says how large the same loss is in production, unless the system has decided its size in this run too.
+/// Says how large the same loss can be in production. It is empty if the harness did not determine
+/// the size of the loss in this run, or if there is nothing to add.
 pub(super) fn extent(context: &Context<'_>) -> String {
     match &context.figures.loss {
         Some(LossFigure::Open { limit: Some(limit), .. }) => format!(

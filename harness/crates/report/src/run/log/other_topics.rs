@@ -19,8 +19,9 @@ fn findings(verdict: &LogVerdict) -> impl Iterator<Item = &Finding> {
     findings.filter(|finding| is_watched(finding.anomaly))
 }
 
-/// Opens a `headline` about the probe topic with the worst that happened to the user's topics. The rest
-/// follows in its explanation, and so does the probe topic unless it lost records.
+/// Starts `headline` with the worst finding in the user's topics, and puts the other findings into
+/// its explanation. The original text, which is about the probe topic, also moves to the
+/// explanation unless the probe topic lost records.
 pub(super) fn lead(headline: &mut Headline, context: &Context<'_>, verdict: &LogVerdict) {
     let sentences = summarize(&verdict.affected_topics);
     let Some((worst, others)) = sentences.split_first() else {
