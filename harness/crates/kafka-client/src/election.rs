@@ -29,7 +29,8 @@ impl ElectionNemesis {
         Self { client }
     }
 
-    /// Tries the brokers in turn, because some are down, and with ZooKeeper only the controller can.
+    /// Forces an election in the offline partitions. The brokers are tried in turn, because some
+    /// may be down, and with ZooKeeper only the controller accepts the request.
     async fn elect(&self, view: &ClusterView) -> Result<(), String> {
         let partitions = view.offline_partitions().map(|(_, number)| number);
         let request = Request::ForceElection(partitions.collect());

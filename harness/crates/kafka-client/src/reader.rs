@@ -94,7 +94,7 @@ impl<'a> ReplicaReader<'a> {
     /// As for [`Self::next_slice`].
     pub async fn fetch_slice(&mut self) -> Result<LogSlice, ReadError> {
         let request = Request::FetchLog(self.fetch.clone());
-        // Boxing keeps the large future out of those of all callers.
+        // Boxing keeps this large future from increasing the size of every caller's future.
         let response = Box::pin(
             self.client
                 .invoke(&mut self.connection, request, self.timeout),

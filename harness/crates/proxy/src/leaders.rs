@@ -13,7 +13,8 @@ use plimsoll_engine::mutex::lock;
 use super::frame::edit;
 use super::request::Request;
 
-/// A partition's number, and its topic's name and id. A recreated topic has no past.
+/// A partition's number, and its topic's name and id. The id keeps a recreated topic from
+/// inheriting the leaders of the old one.
 type Key = (i32, Option<TopicName>, [u8; 16]);
 
 /// What the Metadata responses on all connections of a proxy have said.

@@ -45,7 +45,7 @@ impl PortMirrors {
     pub async fn refresh(&self) {
         for port in &self.ports {
             let (refresh, done) = oneshot::channel();
-            // Both calls fail when the request is dropped, which is the response.
+            // The port's task responds by dropping the request, so the errors are expected.
             let _ = port.send(refresh);
             let _ = done.await;
         }
@@ -79,7 +79,8 @@ async fn mirror<F: Future<Output = ()>>(
     serve: impl Fn(tokio::net::TcpListener) -> F,
 ) -> io::Result<()> {
     loop {
-        // Tokio would take the socket for closed forever, so it gets a copy that it drops first.
+        // After a `shutdown`, Tokio would treat the socket as closed forever. It therefore gets a
+        // duplicate of the socket, which is dropped before the shutdown.
         let refresh = tokio::select! {
             () = serve(port.try_clone()?.try_into()?) => return Ok(()),
             refresh = until_down(broker, &mut requests) => refresh?,

@@ -189,7 +189,8 @@ impl<'a> Connection<'a> {
         };
         let (request, rejection) = (&pending.request, pending.rejection.as_ref());
         let mut recording = pending.recording;
-        // Otherwise it is the response to a substitute of another API.
+        // If the whole write was rejected, `frame` is the response to a substitute request of
+        // another API, and must not be decoded as a response to `request`.
         if rejection.is_none_or(RejectedWrite::is_partial) {
             frame = self.endpoints.rewrite(request, &frame).unwrap_or(frame);
             self.learn_metadata(request, &frame);

@@ -183,9 +183,11 @@ impl Rule {
                 .is_some_and(|route| route.client == client)
     }
 
-    /// Returns whether this is a kill after a commit that has looked for a better moment for less than `time`.
+    /// Returns whether this rule is a `kill-client` fault on commits that is still looking for a
+    /// late output on `route`. It looks for at most `time` after it was armed.
     pub fn is_aiming(&self, route: &Route, time: Duration) -> bool {
-        // A commit must still come before the fault is skipped.
+        // Use at most half of the fault's timeout, so that a commit can still trigger the kill
+        // before the fault is skipped.
         let time = time.min(Duration::from_millis(self.fault.timeout_ms / 2));
         self.fault.action == RequestAction::KillClient
             && self.apis.contains(&Api::OffsetCommit)

@@ -73,7 +73,8 @@ impl Tap {
         frame: &Bytes,
         recording: Option<&Recording>,
     ) -> Option<Interruption> {
-        // The signal takes milliseconds to arrive. To the brokers, the client is already dead.
+        // A kill signal takes milliseconds to arrive. Forward nothing in the meantime, so that the
+        // brokers see the client as already dead.
         if let Some(mut silence) = self.pending_kill().or_else(|| self.black_hole(request)) {
             silence.healed().await;
             return Some(Interruption::Reset);
@@ -376,7 +377,8 @@ impl HeldRequest {
         to: impl AsyncWrite + Unpin,
     ) {
         let (is_planned, _release) = self.released().await;
-        // The heal waits only for the hold, so the request must be in the log before that ends.
+        // A heal waits only until the hold ends, so the request must be in the request log before
+        // then.
         if let Some(mut recording) = self.recording.take() {
             recording.released();
         }

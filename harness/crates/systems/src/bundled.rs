@@ -158,7 +158,8 @@ pub(crate) const FILE: SystemProperties = SystemProperties {
     ..CUSTOM
 };
 
-/// No run has this system. An audit replaces it by the Kafka that the file describes.
+/// A placeholder for a settings file. It never runs: an audit replaces it with the Kafka cluster
+/// that the file describes.
 pub(crate) const SETTINGS_FILE: SystemProperties = SystemProperties {
     name: "settings",
     ..THIRD_PARTY

@@ -10,7 +10,7 @@ use anyhow::Context;
 
 /// The directory of [`remember`].
 const ANSWERS: &str = "answers";
-/// The most files that it holds. A soak asks new questions without end.
+/// The most files in the `ANSWERS` directory. Without a limit, a soak would keep adding new ones.
 const ANSWERS_MAX: u64 = 4096;
 
 /// Returns `$PLIMSOLL_CACHE`, or `plimsoll` in the user's cache directory.

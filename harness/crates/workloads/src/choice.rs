@@ -49,11 +49,12 @@ pub enum ClientRoles {
 /// When a test may use the cluster of an earlier test, with a new topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClusterReuse {
-    /// It cannot start again under a new name.
+    /// The workload cannot run again with a new topic on the same cluster.
     Never,
-    /// Only a valid verdict shows that every replica has recovered.
+    /// Only if the earlier test was valid, because no other verdict shows that every replica has
+    /// recovered.
     AfterValidVerdict,
-    /// It begins by verifying the cluster itself.
+    /// After any verdict, because the workload begins by verifying the cluster itself.
     AfterAnyVerdict,
 }
 
@@ -90,7 +91,7 @@ pub struct WorkloadProperties {
     pub can_change_topics: bool,
     /// The partitions that it adds to the run's topic for its own use.
     pub extra_partitions: i32,
-    /// The same in the simulator.
+    /// The value of `extra_partitions` in a simulated run.
     pub simulated_extra_partitions: i32,
     /// Whether the store must have compare-and-set.
     pub needs_cas: bool,
@@ -121,7 +122,7 @@ impl WorkloadProperties {
     }
 }
 
-/// What the rows below have unless they say otherwise.
+/// The default properties. The constants below override only the fields that differ.
 const BASE: WorkloadProperties = WorkloadProperties {
     is_supplied: false,
     uses_topics: true,
@@ -197,8 +198,9 @@ const MIRROR: WorkloadProperties = WorkloadProperties {
     runs_producer: true,
     client_roles: ClientRoles::Producers,
     runs_instances: true,
-    // One stays empty, and on the other the group stands still. The simulated mirror translates no
-    // offsets, so it has no use for the second.
+    // The first extra partition stays empty. The second holds records that the group never
+    // processes, to test offset translation. The simulated mirror translates no offsets, so it
+    // needs only the first.
     extra_partitions: 2,
     simulated_extra_partitions: 1,
     cluster_reuse: ClusterReuse::AfterAnyVerdict,

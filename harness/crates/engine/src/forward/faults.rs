@@ -25,8 +25,9 @@ const FIRST_HIT_TIMEOUT: Duration = Duration::from_secs(15);
 /// requests, and ends before a client can time out and get past the fault on a new connection. It cannot
 /// cause a finding, but a pool whose workers need longer for an input may not show its early commits.
 const HANG_DELAY: Duration = Duration::from_millis(500);
-/// The responses that pass before each dropped one. Consecutive numbers reach every step of a short
-/// transaction, and leave room to reconnect.
+/// The number of responses that pass before each dropped one. The counts are consecutive so that
+/// the drops hit every step of a short transaction, and large enough for the client to reconnect in
+/// between.
 const PASSED_RESPONSES: [usize; 6] = [0, 9, 10, 11, 12, 13];
 
 type InstanceName<'a> = &'a (dyn Fn() -> Option<String> + Sync);
@@ -55,7 +56,8 @@ impl Armed {
                 .first_hit
                 .is_some_and(|first| first.elapsed() < HANG_DELAY);
         let is_hit = if self.kind != FaultKind::DependencyDrops {
-            // A request that has been applied keeps its response.
+            // These faults hit only requests. The response to a request that the service has
+            // applied always passes.
             !is_response && !is_spared
         } else if is_response {
             self.passed += 1;
@@ -122,7 +124,7 @@ impl Gate {
                 {
                     hit = Some(fault.kind);
                 }
-                // Only a heal wakes the connections that hang.
+                // Do not notify the waiters: only a heal may wake the connections that hang.
                 false
             });
             if hit == Some(FaultKind::DependencyHangs) {

@@ -43,7 +43,8 @@ impl LiveChecker {
     }
 }
 
-/// Such an event is its own proof, so the streaming checker raises no suspicion for it.
+/// Describes the violation in `op`, if it is a `WatchEvent` that shows one. Such an event carries
+/// its own evidence, so it is evaluated directly and not by the streaming checker.
 fn violation_in_other_topic(op: &Op, guarantees: &Guarantees) -> Option<String> {
     let findings = evaluate_event(&WatchEvent::from_op(op)?, guarantees);
     let found = findings.into_iter().find(Finding::is_violation)?;

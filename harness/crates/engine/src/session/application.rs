@@ -7,7 +7,8 @@ use plimsoll_nemesis::schedule::script::ApplicationState;
 use super::MS;
 use super::group::{ApplicationOrders, ApplicationReport, GroupTracker};
 
-/// The default `auto.commit.interval.ms`. Such a timer can hide behind more frequent manual commits.
+/// The default `auto.commit.interval.ms`. It is also the lower bound of the slowest commit
+/// interval, because more frequent manual commits can hide an auto-commit timer.
 const DEFAULT_COMMIT_INTERVAL_MS: u64 = 5_000;
 const DEFAULT_START_MS: u64 = 15_000;
 /// The other members learn of a rebalance at their next heartbeat, by default within 3 or 5 s.
@@ -26,7 +27,8 @@ impl GroupTracker {
             application.output_ns = self.now_ns;
         }
         application.report = report;
-        // The workload learns of these feeds only now.
+        // The workload receives the pending feeds with this call, so its report does not include
+        // them yet.
         application.report.awaits_backlog |= !application.orders.feeds.is_empty();
         application.report.is_sending_backlog |= !application.orders.feeds.is_empty();
         ApplicationOrders {

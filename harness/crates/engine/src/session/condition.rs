@@ -16,7 +16,7 @@ pub(super) struct ConditionContext<'a> {
     pub workload: Option<&'a dyn WorkloadSteps>,
     /// The nodes that the condition's target referred to when the step began.
     pub nodes: &'a [String],
-    /// The partition that takes the place of the first.
+    /// The partition for a condition that names none. `None` means the first partition.
     pub default_partition: Option<&'a String>,
     /// The cluster when the last fault was injected.
     pub before_fault: &'a ClusterView,
@@ -216,8 +216,9 @@ impl ConditionContext<'_> {
         })
     }
 
-    /// Returns a replaced leader that still answers consumers, if that is all that keeps them from
-    /// advancing. They have had an answer after `since_ns` from each partition that they are stuck on.
+    /// Returns a replaced leader that still responds to consumers, if stale leaders are the only
+    /// reason that they do not advance. Every partition on which they are stuck must have a stale
+    /// leader, and must have responded to a poll after `since_ns`.
     pub fn misleading_leader(&self, since_ns: u64) -> Option<String> {
         let stale = self.cluster.older_leaders();
         let stuck = Vec::from_iter(self.unconsumed());

@@ -97,7 +97,8 @@ pub struct ApplicationReport {
     pub awaits_backlog: bool,
     /// Whether a backlog is still being sent.
     pub is_sending_backlog: bool,
-    /// Whether it is still open if the application gets through a batch of the full backlog.
+    /// Whether it is still undecided whether the application can finish a batch of the full
+    /// backlog.
     pub awaits_batch: bool,
     /// The time that an instance took to start without faults, if it is known.
     pub start_ms: Option<u64>,
@@ -253,7 +254,8 @@ impl GroupTracker {
                 .flat_map(|member| &member.partitions);
             return owned.filter_map(|key| self.commits.get(key)).any(is_recent);
         }
-        // Any stalled partition could be this instance's.
+        // The instance's partitions are unknown, so any stalled partition could be one of them.
+        // Require a recent commit in every partition that has ever advanced.
         let mut used = self
             .commits
             .values()

@@ -75,8 +75,9 @@ impl TopicTracker {
         let has_changed = previous.is_some_and(|previous| previous.topics.get(name) != state);
         let mut current = self.views.values().filter(|view| view.responds);
         match state {
-            // A broker that has just started may not know the topic yet. Only an id would show later
-            // that it had not been deleted.
+            // A broker that has just started may not know the topic yet. Without a topic id, a
+            // wrongly recorded deletion could not be recognized later, so the broker must have been
+            // seen to drop the topic.
             None => {
                 let has_id = recorded.is_some_and(|topic| topic.id.is_some());
                 let has_dropped_it =

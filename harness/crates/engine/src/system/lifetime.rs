@@ -78,7 +78,8 @@ fn serve(requests: Receiver<SpawnRequest>) {
         std::process::id(),
         now.unwrap_or_default().as_nanos()
     );
-    // An image without a shell has no wrapper scripts either, so the signal is enough there.
+    // The guard needs a shell. An image without one has no wrapper scripts that start
+    // grandchildren, so `PR_SET_PDEATHSIG` is enough there.
     let _guard =
         start_guard(&owner).inspect_err(|error| tracing::info!(%error, "no guard process"));
     for (mut command, reply) in requests {

@@ -104,8 +104,11 @@ fn both_ends(line: &str) -> String {
     )
 }
 
-/// The frames of a stack trace are indented, or are one word with a path. A padded level has one space.
-/// Python's heading says nothing without its frames.
+/// Returns whether `line` belongs to a stack trace.
+///
+/// A frame is indented, or is a single word with a path. One leading space does not count, because
+/// logs pad their level names with it. Python's traceback heading counts too, because it is useless
+/// without its frames.
 fn is_frame(line: &str) -> bool {
     let is_path = line.contains('/') && !line.contains([' ', '\t', '{']);
     line.starts_with('\t') || line.starts_with("  ") || is_path || line == PYTHON_TRACEBACK

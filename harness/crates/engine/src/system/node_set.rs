@@ -184,7 +184,8 @@ impl NodeSet {
 
     /// Describes the first node that exited without a fault, including the end of its log.
     pub fn unexpected_exit(&self) -> Option<String> {
-        // Damage spreads: an intact follower may exit rather than follow a leader that has lost data.
+        // Once one node has damaged storage, an exit of any node is a result of the test: an intact
+        // follower may exit rather than follow a leader that has lost data.
         if self
             .supervisors()
             .any(|(_, supervisor)| supervisor.is_damaged())

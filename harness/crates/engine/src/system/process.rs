@@ -210,7 +210,8 @@ impl Target for Node {
     }
 
     fn expect_down(&mut self) {
-        // The lock keeps this from falling between an exit and its restart.
+        // Hold the lock so that this cannot run between the detection of an exit and the restart
+        // that follows it.
         let _inner = lock(&self.inner);
         self.supervisor.expect_down();
     }

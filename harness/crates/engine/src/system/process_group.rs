@@ -41,7 +41,8 @@ impl ProcessGroup {
             io::Error::new(e.kind(), reason)
         };
         let spawned = match netns {
-            // The lab ends its processes.
+            // The lab's PID namespace ends these processes when the harness dies, so
+            // `spawn_until_exit` is not needed.
             Some(netns) => {
                 netns.apply_to(&mut command);
                 command.spawn()

@@ -89,7 +89,8 @@ impl Workload for Bridge {
 
     fn on_phase(&mut self, cx: &mut Cx) {
         self.runtime = Handle::try_current().ok();
-        // The session advances one phase per event, and idle tasks send none.
+        // The session advances at most one phase per event. Idle tasks send no events, so set a
+        // timer to cause one.
         cx.timers.set(TimerKind::Generate, cx.now_ns);
     }
 

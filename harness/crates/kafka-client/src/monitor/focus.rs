@@ -5,8 +5,8 @@
 pub enum Focus {
     /// The run's topic.
     Topic,
-    /// The same, on a sole broker that the run does not disturb. Once the topic has its leader, it is
-    /// polled rarely, because many such runs can share the broker.
+    /// The run's topic, on a single broker that the run does not disturb. Once the topic has a
+    /// leader, it is polled rarely, because many such runs can share the broker.
     SteadyTopic,
     /// All topics.
     AllTopics,

@@ -79,7 +79,8 @@ impl Membership {
         let servers = &self.cluster.bootstrap().endpoints;
         let request = Request::Cluster { topics: false };
         match self.cluster.call_any(servers, &request, "").await {
-            // The name may now belong to another cluster.
+            // Check the cluster id, because the bootstrap address may now belong to another
+            // cluster.
             Ok(Response::Cluster(found))
                 if found.id.as_deref() == self.cluster.id() && !found.brokers.is_empty() =>
             {

@@ -44,7 +44,8 @@ const STEADY: Pace = Pace {
     interval: Duration::from_secs(1),
     ..REMOTE
 };
-/// Its interval until the broker leads the topic, which the run is waiting for.
+/// The poll interval of a steady run until the broker leads the topic. It is short because the run
+/// is waiting for that.
 const STEADY_SETUP_INTERVAL: Duration = Duration::from_millis(25);
 
 /// Polls the replicas of one broker.

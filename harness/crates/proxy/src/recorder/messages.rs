@@ -274,7 +274,8 @@ fn producer_fields(records: &Bytes) -> Fields {
 fn numbers(records: &Bytes) -> Option<Vec<i64>> {
     let read = read_batches(records, i64::MIN).ok()?;
     let numbers = Vec::from_iter(read.records.iter().map(|(_, number)| *number));
-    // The record that an unreadable value stands for would seem not to have been sent.
+    // `i64::MIN` marks an unreadable value. Return no numbers then, because the record with that
+    // value would otherwise seem not to have been sent.
     if numbers.contains(&i64::MIN) {
         return None;
     }
@@ -373,7 +374,7 @@ pub(crate) fn response_parts(
             let codes = body.coordinators.iter().map(|found| found.error_code);
             parts.extend(codes.chain([body.error_code]).find_map(failure));
         }
-        // Its only error is part of negotiating a version.
+        // An error from ApiVersions is a normal part of version negotiation, so it is not recorded.
         Api::ApiVersions => {}
         _ => parts.push(whole_response(api, request, frame)?),
     }

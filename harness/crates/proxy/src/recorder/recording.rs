@@ -67,8 +67,9 @@ impl Recording {
             None => recording.mark_unreadable(),
         }
         recording.report(Stage::Sent, recording.entries.clone());
-        // If the run ends first, the report above is all that it logs, so it says that the request may
-        // have been forwarded.
+        // The report above says that the request may have been forwarded, because it is the only
+        // entry if the run ends before the request does. From here on, track whether the request
+        // really is forwarded.
         recording.common.is_forwarded = false;
         recording.update(None, |entry| entry.is_forwarded = false);
         recording
@@ -155,8 +156,9 @@ impl Recording {
         self.note(request, frame, |entry| &mut entry.response);
     }
 
-    /// Ends the request with the response that the client is about to get. Call it before the client can
-    /// see that response, and ask for a check.
+    /// Ends the request with the response that the client is about to get. Call it before the
+    /// response is sent, because the client may ask for a check of the history as soon as it has
+    /// the response.
     pub fn received(mut self, request: &Request, frame: &Bytes) {
         self.is_answered = true;
         let original = self.last_response.as_ref().map(|last| last.frame.clone());

@@ -131,7 +131,7 @@ fn is_possible(request: &Request, frame: &Bytes, error: ErrorCode) -> Option<boo
                 .current_leader_epoch
                 >= 0)
         }
-        // A new leader returns it until its high watermark has caught up (KIP-207).
+        // A new leader returns this error until its high watermark has caught up (KIP-207).
         (Api::ListOffsets, ErrorCode::OffsetNotAvailable) => {
             request.version >= 5
                 && all_partitions!(ListOffsetsRequest, |partition| partition.timestamp

@@ -89,7 +89,8 @@ impl RejectedWrite {
             Purpose::Remainder => merge(request, reply, &self.errors),
             Purpose::Eviction(frame) => match decode::<LeaveGroupResponse>(reply, 0)?.error_code {
                 0 => Some(self.errors.clone()),
-                // The member may still exist, and its request would have met the same error.
+                // The eviction failed, so the member may still exist. Respond with the eviction's
+                // error, which the original request would have received too.
                 code => error_response(request, frame, code, &|_| true),
             },
         }
@@ -103,8 +104,9 @@ fn is_possible(request: &Request, frame: &Bytes, error: ErrorCode) -> Option<boo
             request.acks == Some(-1)
         }
         (Api::Produce, ErrorCode::KafkaStorageError) => request.version >= 4,
-        // A transactional producer may start over at sequence 0 in the same epoch, which a broker that
-        // still knows it would refuse or deduplicate. Any other one bumps its epoch (KIP-360).
+        // Inject this error only for a producer without transactions, which reacts by bumping its
+        // epoch (KIP-360). A transactional producer may restart at sequence 0 in the same epoch.
+        // The broker still knows that producer, and would reject or deduplicate its batches.
         (Api::Produce, ErrorCode::UnknownProducerId) => {
             let body = request.body::<ProduceRequest>(frame)?;
             body.transactional_id.is_none() && continues_sequences(&body)
@@ -238,7 +240,8 @@ fn failed_produce(
     code: i16,
     is_rejected: &dyn Fn(i32) -> bool,
 ) -> Option<ProduceResponse> {
-    // It tells a producer that its state expired although its records remain (KIP-360).
+    // A log start offset of 0 tells the producer that its state expired although its records are
+    // still in the log (KIP-360).
     let log_start = if code == ErrorCode::UnknownProducerId as i16 {
         0
     } else {

@@ -24,7 +24,8 @@ const COMMON_OPTIONS: [&str; 5] = [
     // JVMs in different PID namespaces collide in /tmp/hsperfdata and warn on stdout, which is
     // our protocol.
     "-XX:-UsePerfData",
-    // A client whose thread has died of it would look like a library that hangs.
+    // Otherwise a client whose thread died of an `OutOfMemoryError` would look like a library that
+    // hangs.
     "-XX:+ExitOnOutOfMemoryError",
     "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
 ];
@@ -77,7 +78,8 @@ pub fn compile(kafka: &Kafka, class: &str, source: &str) -> anyhow::Result<PathB
 
 fn compile_all(kafka: &Kafka, sources: &[Source<'_>]) -> anyhow::Result<PathBuf> {
     let (main_class, _) = sources.first().context("there is nothing to compile")?;
-    // The jars of the user's own build can change, and what the adapter reports with them.
+    // The cache key includes the jars' modification time, because the jars of a user's own Kafka
+    // build can change, and that can change what the adapter reports.
     let name = cache::name(main_class, (sources, &kafka.libs, kafka.jars_modified_s()?));
     cache::entry(&name, |dir| run_compiler(kafka, dir, sources))
 }

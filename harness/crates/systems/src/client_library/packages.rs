@@ -156,7 +156,7 @@ impl Package {
     fn interpreter(&self, command: &[&str; 3]) -> anyhow::Result<String> {
         let ask = || self.require(command);
         let path = ask_once(command[0], "interpreter", ask)?;
-        // The version manager may have removed it since.
+        // The version manager may have removed the interpreter since its path was cached.
         if can_start(&path) { Ok(path) } else { ask() }
     }
 

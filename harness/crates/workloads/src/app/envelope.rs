@@ -7,7 +7,8 @@ use serde_json::Value as Json;
 /// Returns the id of the only input that the JSON `text` contains, as a string or as an object.
 /// `value` returns the value of an input.
 pub(super) fn find_input(text: &str, value: &dyn Fn(i64) -> Vec<u8>) -> Option<i64> {
-    // If inputs are plain numbers, a status code looks like one, and neither can be trusted.
+    // If the inputs are plain numbers, a status code in `text` can also match an input. With
+    // several matches, there is no way to tell which one is the real input.
     let ids = find_all(&serde_json::from_str(text).ok()?, value);
     if ids.len() > 1 {
         return None;
@@ -18,7 +19,8 @@ pub(super) fn find_input(text: &str, value: &dyn Fn(i64) -> Vec<u8>) -> Option<i
 fn find_all(json: &Json, value: &dyn Fn(i64) -> Vec<u8>) -> BTreeSet<i64> {
     let is_input = |id: &i64| {
         let value = value(*id);
-        // A sample without an id would match any number.
+        // An `--input-file` sample without `{id}` has the same value for every id, so it would
+        // match any number. Require the value to contain the id.
         let has_id = String::from_utf8_lossy(&value).contains(&id.to_string());
         has_id
             && (json.as_str().is_some_and(|text| text.as_bytes() == value)

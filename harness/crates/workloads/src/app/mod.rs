@@ -20,7 +20,8 @@ use crate::pipeline::{PipelineContext, Record, Subject, shell};
 
 /// The input header that holds the id, for frameworks that copy headers to their output.
 const ID_HEADER: &str = "plimsoll-id";
-/// The header that tells the later parts of a join from the first, which can be equal in all else.
+/// The header that distinguishes the later parts of a join from the first part. Without it, their
+/// records could be identical.
 const PART_HEADER: &str = "plimsoll-part";
 
 /// How to run an application and read its output.
@@ -48,7 +49,8 @@ impl AppConfig {
         self.value_with(id, id)
     }
 
-    /// The same for a part of a join, which has the id `shared_id`.
+    /// Returns the value of the input `id`, with `shared_id` as the id that appears in it. The two
+    /// ids differ only for the later parts of a join.
     fn value_with(&self, id: i64, shared_id: i64) -> Vec<u8> {
         samples::render(&self.samples, id, shared_id)
             .unwrap_or_else(|| self.template.render(shared_id).into())

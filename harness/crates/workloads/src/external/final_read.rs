@@ -17,7 +17,8 @@ use super::topics::{POLL_INTERVAL, TIMEOUT};
 use super::{Ledger, Topics};
 
 const RECORDS_PER_POLL: usize = 1000;
-/// The longest wait for what may never come: a record with `acks=0`, or a follower's high watermark.
+/// The longest wait for a record sent with `acks=0` to appear, or for a follower's high watermark
+/// to catch up. It is short because neither is guaranteed to happen.
 const LAG_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The settings of a partition's topic.

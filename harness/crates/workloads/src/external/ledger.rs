@@ -23,7 +23,8 @@ const UNCLEAN_ELECTIONS: &str = "unclean.leader.election.enable";
 
 struct Record {
     partition: TopicPartition,
-    /// That of the acknowledged attempt, or else of the first.
+    /// The fingerprint of the acknowledged attempt, or of the first attempt if none was
+    /// acknowledged.
     fingerprint: Fingerprint,
     is_idempotent: bool,
     acks: i16,
@@ -96,8 +97,9 @@ pub struct Ledger {
     records: BTreeMap<i64, Record>,
     pub(super) last_number: i64,
     requests: HashMap<u64, Vec<InFlight>>,
-    /// The records of which another copy would be a retry. Without a sequence number, those are the
-    /// ones whose last attempt has failed: two records can be equal in everything else.
+    /// The numbers of the records that a client may still retry. A matching copy counts as a retry,
+    /// and not as a new record. A record without a sequence number is listed only if its last
+    /// attempt failed, because two distinct records can have identical contents.
     retriable: HashMap<(TopicPartition, u64, i16), VecDeque<i64>>,
     /// The last topic that a client deleted after writing to it.
     pub(super) deleted: Option<String>,
@@ -233,7 +235,8 @@ impl Ledger {
         let record = self.records.get_mut(&sent.number)?;
         let attempt = record.attempts.get_mut(sent.attempt)?;
         let response = received.get(&record.partition);
-        // With acks=0, a client takes a record for written as soon as it is sent.
+        // With acks=0 there is no response, and the client considers the record written as soon as
+        // it is sent.
         let unconfirmed = (record.acks == 0).then_some(0);
         let code = response
             .map(|response| response.error.unwrap_or(0))
@@ -272,7 +275,8 @@ impl Ledger {
         let done = records
             .filter(|(_, record)| record.is_done)
             .map(|(number, record)| Op {
-                // That broker may no longer lead.
+                // The broker that acknowledged the record in the earlier run may no longer be the
+                // leader.
                 node: None,
                 ..record.op(*number, OpType::Ok)
             });
@@ -329,7 +333,7 @@ impl Ledger {
             || (self.written(partition, logs).iter()).all(|write| write.offset.is_some())
     }
 
-    /// Returns whether a client takes any record of `partition` for written.
+    /// Returns whether any record of `partition` was acknowledged or was sent with `acks=0`.
     pub(super) fn expects_records(&self, partition: &TopicPartition) -> bool {
         self.records
             .values()
@@ -381,7 +385,8 @@ impl Ledger {
         log: &[(i64, Fingerprint)],
     ) -> Vec<(i64, i64)> {
         let mut acknowledged = HashMap::new();
-        // The attempts whose offset no client learned. Every first copy comes before any second.
+        // The attempts whose offset no client learned, by fingerprint. They are sorted so that the
+        // first copy of every record is matched before the second copy of any record.
         let mut unplaced: HashMap<Fingerprint, BTreeSet<(usize, i64)>> = HashMap::new();
         // A sequence number makes a fingerprint unique, so even a copy that nobody sent is recognized.
         let mut unique = HashMap::new();
@@ -439,8 +444,8 @@ fn switches_elections(request: &Request) -> bool {
         .any(|name| name == UNCLEAN_ELECTIONS)
 }
 
-/// Returns the topic whose deletion the cluster has confirmed. Only the monitor can tell what became of
-/// any other.
+/// Returns the topic that `request` deleted, if the cluster acknowledged the deletion. Only the
+/// monitor can tell whether an unacknowledged deletion took effect.
 fn deleted_topic(request: &Request) -> Option<&str> {
     if request.api != Api::DeleteTopics || !request.is_acknowledged() {
         return None;

@@ -10,7 +10,7 @@ use std::collections::HashMap;
 use plimsoll_checkers::history::events::RecordsRemoved;
 use plimsoll_proxy::request_log::fingerprint::Fingerprint;
 
-/// One copy of a record that a client takes for written, or that a replica has.
+/// One copy of a record that a client considers written, or that a replica has.
 pub(super) struct Written {
     pub number: i64,
     /// `None` for a record that was sent with `acks=0`, and that no replica has.
@@ -60,7 +60,8 @@ impl FinalLogs<'_> {
             .iter()
             .filter(|record| record.offset >= Some(self.start));
         let first_kept = kept.map(|record| record.number).min();
-        // Without an offset, only the order of the sends can place a record.
+        // A record without an offset counts as deleted if the log start has moved and the record
+        // was sent before every record that is still at or above the log start.
         let is_deleted = |record: &Written| match record.offset {
             Some(at) => at < self.start,
             None => self.start > 0 && first_kept.is_none_or(|first| record.number < first),
@@ -76,8 +77,9 @@ impl FinalLogs<'_> {
                     None => is_obsolete || last_sent[&key] > record.number,
                 }
         };
-        // An offset belongs to the record that a replica has there. Otherwise it belongs to one that
-        // cleanup can have removed, and if that does not decide, to the one whose loss would be a violation.
+        // Several records can claim the same offset. The record that a replica has at that offset
+        // wins. Otherwise, prefer a record that retention or compaction may have removed, and then
+        // one that was sent with `acks=all`, because its loss would be a violation.
         let mut claims = Vec::from_iter(written);
         claims.sort_by_key(|&record| {
             (

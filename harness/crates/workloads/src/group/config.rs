@@ -121,7 +121,7 @@ impl GroupConfig {
     pub fn consumer_defaults(&self, instance: &str) -> BTreeMap<String, String> {
         const STRATEGY: &str = "partition.assignment.strategy";
         let (protocol, timers) = match self.rebalance {
-            // It is the only eager assignor that every library has.
+            // `roundrobin` is the only eager assignor that every library has.
             RebalanceProtocol::Eager => ((STRATEGY, "roundrobin"), &CLASSIC_PROTOCOL[..]),
             RebalanceProtocol::Cooperative => {
                 ((STRATEGY, "cooperative-sticky"), &CLASSIC_PROTOCOL[..])
@@ -189,7 +189,8 @@ impl GroupConfig {
         ))
     }
 
-    /// The library rejects a value that is not a number.
+    /// Returns the user's value of the numeric setting `name`, or else `default`. A value that is
+    /// not a number is ignored here, because the library rejects it.
     pub(super) fn number(&self, (name, default): (&str, u64)) -> u64 {
         let given = self
             .overrides

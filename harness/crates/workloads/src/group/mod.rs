@@ -75,7 +75,8 @@ impl GroupSubject {
     /// times in the scenario and in the drain.
     fn until_overdue(&self, in_scenario: Duration, in_drain: Duration) -> Duration {
         let limit = Duration::from_millis(self.config.recorded().assignment_limit_ms);
-        // Churn restarts the checker's clock until the scenario ends, and so does every new client.
+        // The checker measures a stall from the last churn or the last client start. Churn lasts
+        // until the scenario ends, so with churn only the time in the drain counts.
         let stuck = if self.config.churn == Churn::None {
             in_scenario + in_drain
         } else {

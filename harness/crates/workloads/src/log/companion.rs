@@ -7,7 +7,8 @@ use plimsoll_engine::session::Phase;
 
 use super::{Cx, LogWorkload};
 
-/// Such a task, as the workload sees it. The heal phase lasts until it has ended.
+/// A task of the transport that records its own operations. The heal phase lasts until the task has
+/// ended.
 pub trait Companion: Send {
     /// Tells the task the `phase`, and returns its next operation. `Ready(None)` means that it has ended.
     fn next_op(&mut self, phase: Phase) -> Poll<Option<Op>>;

@@ -40,7 +40,8 @@ pub struct ClientBehavior {
     /// broker turns them away. A partition that does not respond holds up no other, and consumers never
     /// choose a replica themselves. Otherwise the client is eager, which fits more faults into a search.
     pub is_like_java: bool,
-    /// How long metadata is used while no error casts doubt on it (`metadata.max.age.ms`).
+    /// How long cached metadata is used if no error triggers an earlier refresh
+    /// (`metadata.max.age.ms`).
     pub metadata_age_ms: u64,
     /// How long a consumer waits for the response to a fetch.
     pub read_timeout_ms: u64,

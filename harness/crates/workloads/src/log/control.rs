@@ -28,7 +28,7 @@ pub(super) struct Control {
     closer: Option<Actor>,
     /// The number of records of bursts that the library has been given.
     burst_sent: u64,
-    /// Those that have no result yet.
+    /// The burst records that have no result yet.
     open: BTreeMap<ClientId, (Actor, SendOp)>,
 }
 
@@ -43,7 +43,8 @@ impl LogWorkload {
     /// Starts the work that steps have asked for since the last call.
     pub(super) fn follow_steps(&mut self, cx: &mut Cx) {
         let control = cx.cluster.control;
-        // A burst before the start waits here, so its step need not.
+        // Confirm the burst at once. If the clients have not started yet, its records are sent when
+        // they do, so the `burst` step does not have to wait.
         cx.confirm(|control| control.burst_taken = control.burst_ordered);
         while self.control.burst_sent < control.burst_ordered
             && let Some((partition, value)) =

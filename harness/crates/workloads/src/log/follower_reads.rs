@@ -66,7 +66,8 @@ impl LogWorkload {
         true
     }
 
-    /// Counts a successful poll. Those of a random replica say nothing about the rack.
+    /// Counts a successful poll that returned records. Polls of a randomly chosen replica are left
+    /// out, because they do not show whether `client.rack` led to a follower.
     pub(super) fn count_read(&mut self, op: &PollOp, fetched: &Fetched) {
         if !op.read.fetch.any_replica && !fetched.records.is_empty() {
             self.follower_reads.reads += 1;

@@ -126,7 +126,8 @@ impl Workload for LogWorkload {
             Phase::WarmUp => self.start_clients(cx),
             Phase::Heal => self.stop_clients(cx),
             Phase::Settle => {
-                // The limit of the heal phase was shortened for the producer alone.
+                // A stalled producer shortened the limit of the heal phase. That stall must not
+                // count against the cluster, so start the limit again.
                 if cx
                     .cluster
                     .stall
@@ -298,7 +299,8 @@ impl LogWorkload {
     }
 
     fn start(&mut self, worker: usize, action: Action, cx: &mut Cx) {
-        // Without a fault no worker is held up, and a measurement of speed needs them all.
+        // Limit the workers per partition only during a fault. At other times no partition blocks
+        // its workers, and a throughput measurement needs all of them.
         let may_hang = self.config.behavior.is_like_java && cx.stats.active_faults > 0;
         if may_hang && self.is_saturated(worker, action.partition()) {
             return;
@@ -314,8 +316,12 @@ impl LogWorkload {
         }
     }
 
-    /// Returns whether `partition` already has its share of the workers that stand for one Java client
-    /// together with `worker`. That client would buffer a record, and go on with the other partitions.
+    /// Returns whether `partition` already occupies its share of the workers on the side of
+    /// `worker`.
+    ///
+    /// Together, those workers model one Java client. A Java client buffers the records of a
+    /// partition that does not respond and continues with the others, so one partition must not
+    /// block every worker.
     fn is_saturated(&self, worker: usize, partition: i32) -> bool {
         let own = &self.workers[worker];
         // A library has its own buffers, and a test may want to fill them.
@@ -377,7 +383,8 @@ impl LogWorkload {
             }
         }
         self.start_limit(&[Stall::Cluster, Stall::Producer], cx);
-        // The session advances one phase per event, and idle clients cause none.
+        // The session advances at most one phase per event. Idle clients cause no events, so set a
+        // timer to cause one.
         cx.timers.set(TimerKind::Generate, cx.now_ns);
     }
 }

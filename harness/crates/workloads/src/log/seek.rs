@@ -97,7 +97,8 @@ impl SeekingFetch {
         if !(0..self.fetch.offset).contains(&end) {
             return out_of_range();
         }
-        // The new offset is no log start offset. As one, it would pass lost records off as expired.
+        // If `seeks` were not 0, the new offset would be reported as the log start offset, and lost
+        // records below it would appear to have expired.
         self.seeks = 0;
         self.rewind = Rewind::Forbidden;
         self.fetch.offset = end;

@@ -296,7 +296,8 @@ impl LogWorkload {
     }
 }
 
-/// Returns whether the leader has too few in-sync replicas, which is no reason to look for another.
+/// Returns whether the send failed because the leader has too few in-sync replicas. The leader is
+/// still the right one, so this error needs no metadata refresh.
 fn lacks_replicas(result: &Reply) -> bool {
     use error_code::{NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS_AFTER_APPEND};
     matches!(

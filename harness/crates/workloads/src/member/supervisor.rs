@@ -133,8 +133,9 @@ impl Supervisor {
             .collect()
     }
 
-    /// Holds back the handshake, which creates the client, for as long as the scenario wants no clients.
-    /// The drain needs members in any case.
+    /// Runs one incarnation. The handshake creates the client, so it is delayed until the scenario
+    /// starts the clients. If the scenario never starts them or has closed them, it is delayed
+    /// until the settle phase, because the drain needs members.
     async fn supervise(
         &self,
         cx: &PipelineContext,
@@ -212,8 +213,9 @@ impl Supervisor {
         rest.map_err(|error| anyhow!("{}: {error}", member.incarnation.instance.name()))
     }
 
-    /// Returns whether a fault can explain that a library refuses its settings. Either they have worked
-    /// before, or a later attempt without faults will show.
+    /// Returns whether a fault may be the reason that a library rejects its settings. After setup,
+    /// that is so if a client has already started with these settings, or if a fault is active. In
+    /// the second case, a later attempt without faults shows whether the settings are wrong.
     fn may_disturb_start(&self, cx: &PipelineContext) -> bool {
         let has_worked = !self.started.borrow().is_empty();
         cx.tasks.phase() > Phase::Setup && (has_worked || cx.tasks.has_faults())

@@ -11,7 +11,8 @@ const RANGES: i64 = 899_981;
 const RANGE_SIZE: i64 = 100_000_000;
 /// More than the partitions that a topic may have.
 const PROBES_MAX: i64 = 10_000;
-/// Few enough that MirrorMaker syncs only the offset of the first, and so translates it exactly.
+/// The number of records that the group never processes. It is small enough that MirrorMaker syncs
+/// only the offset of the first one, and therefore translates that offset exactly.
 const UNPROCESSED: i64 = 5;
 
 pub(super) struct Arrivals {
@@ -23,7 +24,8 @@ pub(super) struct Arrivals {
     copied_ns: BTreeMap<i32, u64>,
     /// When a record last arrived for the first time.
     pub latest_ns: u64,
-    /// The longest time between two such arrivals, unless a fault explains it.
+    /// The longest time between the arrivals of two new records, not counting pauses that a fault
+    /// explains.
     pub pause_ns_max: u64,
 }
 
@@ -53,7 +55,7 @@ impl Arrivals {
         self.failover_value() + 1
     }
 
-    /// Returns the values of the records in front of which the group stands still.
+    /// Returns the values of the records that the group never processes.
     pub fn unprocessed_values(&self) -> Range<i64> {
         let end = self.base + RANGE_SIZE;
         end - UNPROCESSED..end
@@ -112,7 +114,7 @@ impl Arrivals {
         self.awaited.is_empty()
     }
 
-    /// Returns whether the last acknowledged record of every partition has.
+    /// Returns whether the last acknowledged record of every partition has arrived in the backup.
     pub fn has_ends(&self) -> bool {
         let mut awaited = self.awaited.values();
         awaited.all(|(partition, acked_ns)| {

@@ -41,7 +41,7 @@ use crate::log::{LogConfig, LogWorkload};
 const MS: u64 = 1_000_000;
 /// The pause of a lane after an error, or when it has nothing to send.
 const PAUSE_NS: u64 = 250 * MS;
-/// The same during setup, when the mirror needs the CPU to start.
+/// The pause of a lane during setup. It is longer, to leave the CPU to the starting mirror.
 const SETUP_PAUSE_NS: u64 = 1_000 * MS;
 const REQUEST_TIMEOUT_MS: u64 = 10_000;
 const PRODUCE_TIMEOUT_MS: i32 = 8_000;
@@ -54,14 +54,19 @@ type Reply = Result<Response, ClientError>;
 
 /// The settings of a [`MirrorWorkload`].
 pub struct MirrorConfig {
-    /// The source topic and its producers. The first partition beyond those of the session stays empty,
-    /// because a mirror has nothing to translate its offset from (KAFKA-12635). A second one gets a few
-    /// records that the group never processes: elsewhere, it overtakes an offset that is too high.
+    /// The source topic and its producers.
+    ///
+    /// The topic can have two more partitions than the session. The first stays empty, to test a
+    /// partition for which the mirror has no record to translate the offset from (KAFKA-12635). The
+    /// second gets a few records that the group never processes. It exposes a translated offset
+    /// that is too high, which goes unnoticed on the other partitions because the group soon
+    /// advances past it.
     pub log: LogConfig,
     /// The nodes of the backup, brokers first. Their ids may also be those of the primary's nodes.
     pub backup: Vec<NodeInfo>,
-    /// The number of records that each source partition gets and loses again before the mirror starts.
-    /// Its offsets then differ from the backup's, so that one that is not translated shows.
+    /// The number of records that are written to each source partition and deleted again before the
+    /// mirror starts. The source offsets then differ from the backup's, which exposes an offset
+    /// that the mirror has not translated.
     pub padding: usize,
 }
 
@@ -86,7 +91,7 @@ pub struct MirrorWorkload {
     topic: NewTopic,
     format: RecordFormat,
     padding: usize,
-    /// The partition on which the group stands still in front of records.
+    /// The partition with the records that the group never processes.
     standstill: Option<i32>,
     /// Each lane has two clients from here on: one for the primary, then one for the backup.
     first_client: ClientId,

@@ -17,10 +17,11 @@ const ACKS_ALL: i16 = -1;
 /// The offset that stands for the high watermark in DeleteRecords.
 const HIGH_WATERMARK: i64 = -1;
 
-/// A request. A first number is that of a partition, and a second one is an offset.
+/// A request that a task sends. In the tuple variants, an `i32` is a partition and an `i64` is an
+/// offset.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Order {
-    /// Whether an earlier attempt may have created the topic.
+    /// Creates the source topic. `may_exist` is set if an earlier attempt may have created it.
     CreateSource {
         may_exist: bool,
     },
@@ -45,7 +46,7 @@ pub(super) enum Progress {
     Done,
     /// Another request follows at once.
     Continue(Order),
-    /// This order follows after a pause, because of the error.
+    /// The request failed with this error. The order is sent after a pause.
     Retry(Order, String),
 }
 
@@ -154,7 +155,8 @@ impl MirrorWorkload {
             | (Order::DeleteSource, Response::TopicDeleted { code: 0 | UNKNOWN_TOPIC_OR_PARTITION })
             | (Order::Pad(_) | Order::Probe(_) | Order::WriteUnprocessed { .. }, Response::Produced { code: 0, .. })
             | (Order::Trim(..), Response::RecordsDeleted { code: 0, .. })
-            // The checker reports an offset beyond the end.
+            // An offset beyond the end of the log is not retried here, because the checker reports
+            // it.
             | (Order::ResumeGroup(..), Response::Fetched { code: 0 | OFFSET_OUT_OF_RANGE, .. }) => {}
             (Order::DeletePadding(partition), Response::RecordsDeleted { code: 0, log_start }) => {
                 self.group.start_at(*partition, *log_start);

@@ -14,7 +14,7 @@ pub(super) struct StepState {
     pub obstacle: Option<String>,
     /// Whether the group has a checkpoint for every partition with records.
     pub has_checkpoints: bool,
-    /// The same for committed offsets on the backup.
+    /// Whether the group has a committed offset on the backup for every partition with records.
     pub has_synced_offsets: bool,
 }
 

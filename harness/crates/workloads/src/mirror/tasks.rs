@@ -79,10 +79,11 @@ impl MirrorWorkload {
         tasks.chain(start).collect()
     }
 
-    /// Moves the start of a new topic, and commits the group there.
+    /// Returns the tasks that prepare a new source topic: they write and delete the padding, write
+    /// the unprocessed records, and wait until the group has committed.
     ///
-    /// A recreated topic gets the unprocessed records again. Otherwise the mirror's position would be
-    /// beyond the end of their partition, which would give the recreation away.
+    /// A recreated topic gets the unprocessed records again. Otherwise the mirror's position would
+    /// be beyond the end of their partition, and the mirror could detect the recreation from that.
     fn prepare(&self) -> Vec<Task> {
         let padded_partitions = if self.padding > 0 {
             self.topic.partitions
@@ -295,7 +296,8 @@ impl MirrorWorkload {
                     .all(|partition| self.group.ends.get(&partition) > before.get(&partition)),
                 "the new topic is not yet longer than the old one",
             ),
-            // A mirror that writes in large batches may hold records for as long as it did before.
+            // A mirror that writes in large batches may hold records back, so wait longer than its
+            // longest pause so far.
             State::Quiet(since_ns) => (
                 quiet_ns(*since_ns) >= self.arrivals.pause_ns_max + QUIET_NS,
                 "the backup is still growing",

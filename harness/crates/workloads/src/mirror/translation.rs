@@ -17,7 +17,7 @@ pub(super) struct Translation {
     pub checkpoints: Offsets,
     /// When the checkpoints were last seen to change.
     checkpoints_changed_ns: u64,
-    /// The same for the synced offsets.
+    /// When the synced offsets were last seen to change.
     synced_changed_ns: u64,
     /// The next offset to read in each topic of checkpoints.
     positions: BTreeMap<String, i64>,

@@ -36,7 +36,8 @@ impl PipelineConfig {
         Some(aim_times(control_runs, has_ids))
     }
 
-    /// A number in any other record, such as a count, could be mistaken for the id of an old input.
+    /// Returns whether the outputs in `topic` contain the ids of inputs. In any other topic, a
+    /// number such as a count could be mistaken for the id of an old input.
     fn has_outputs_with_ids(&self, topic: &str) -> bool {
         let control_runs = self.control_runs.as_ref();
         if self.is_named_output(topic) {
@@ -62,7 +63,7 @@ fn aim_times(control_runs: Option<&ControlRuns>, has_ids: bool) -> AimTimes {
             spares_commits: LONG_SEARCH,
         }
     } else {
-        // A commit is spared only if the next one is due within the search.
+        // Let a commit pass without a crash only if the next commit is due before the search ends.
         AimTimes {
             checks_outputs: SHORT_SEARCH,
             spares_commits: SHORT_SEARCH.saturating_sub(interval),
@@ -91,7 +92,8 @@ pub(super) fn spawn(cx: &PipelineContext, mut queries: InputQueries) {
             .control_runs()
             .is_some_and(ControlRuns::has_early_commits);
         while let Some(InputQuery { parts, reply }) = queries.recv().await {
-            // A rare early commit takes about as much work to recur as a control run had.
+            // If the short search finds no early commit, send a deep backlog. A rare early commit
+            // may need about as much input to recur as the control run had.
             if lacks_work && first_query.get_or_insert_with(Instant::now).elapsed() > SHORT_SEARCH {
                 lacks_work = false;
                 context

@@ -29,10 +29,11 @@ const POLL_RECORDS: usize = 500;
 const FETCH_BYTES: usize = 1 << 20;
 /// The least that a record takes in a batch, besides its contents.
 const RECORD_OVERHEAD_BYTES: usize = 7;
-/// An application that exits this often under the backlog is left to the drain.
+/// After this many exits of the application during a full backlog, the run stops waiting for a full
+/// batch.
 const EXITS_MAX: u64 = 3;
-/// The most work in a deep backlog. A partition may have to wait for all of it, and one that waits for
-/// 30 s can be taken for stuck.
+/// The most processing time that a deep backlog may need. One partition may have to wait for the
+/// whole backlog, and a partition that waits for 30 s can be reported as stuck.
 const DEEP_WORK_MAX: Duration = Duration::from_secs(20);
 /// The most work in a full backlog that a run waits for. The incident then takes about as long as the
 /// longest other one. With more, the report says that the outputs were not checked.
@@ -159,7 +160,8 @@ pub(super) fn begin_backlog(
     };
     let total = size * partitions;
     let work = input_time.mul_f64(total as f64);
-    // Without control runs, it is not even known that the application commits. The drain copes with that.
+    // Without control runs, it is unknown whether the application commits at all. Wait for the
+    // whole backlog then, because the drain also handles an application that does not commit.
     let is_awaited =
         cx.control_runs().is_none() || (total <= inputs_left && work <= AWAITED_WORK_MAX);
     let observation = FullBacklog {

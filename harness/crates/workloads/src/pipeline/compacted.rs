@@ -169,7 +169,8 @@ impl CompactedTopic {
     }
 }
 
-/// A read keeps only the ids of each record, so the key and the value pose as its two ids.
+/// Returns the key and the value of `record` as if they were two ids, because a read keeps only the
+/// ids of each record.
 fn key_and_value(record: &Record) -> Vec<i64> {
     let number =
         |bytes: Option<&[u8]>| bytes.and_then(parse_number).unwrap_or(i64::from(TOMBSTONE));

@@ -317,8 +317,8 @@ impl PipelineContext {
         }
     }
 
-    /// Pauses while the group of a steady run commits nothing. Dozens of those share a machine, and one that
-    /// waits for a stuck client would otherwise cost as much as one that tests something.
+    /// In a steady run, sleeps for a time that grows with the time since the group's last commit.
+    /// Dozens of steady runs share a machine, so a run whose client is stuck should use little CPU.
     pub(super) async fn back_off_if_stalled(&self) {
         if self.config.is_steady {
             let last_commit_ns = self.observed.borrow().last_commit_ns;

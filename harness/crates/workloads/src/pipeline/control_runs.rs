@@ -21,11 +21,11 @@ const BURSTS: [usize; 6] = [100, 200, 400, 800, 1_600, 3_200];
 const BURSTS_TIME: Duration = Duration::from_secs(7);
 /// A burst has been processed once the output has been quiet for this long.
 const BURST_QUIET: Duration = Duration::from_millis(1_500);
-/// The same, if there is exactly one new output per input.
+/// The shorter quiet period that ends a burst if there is exactly one new output per input.
 const EXACT_BURST_QUIET: Duration = POLL_INTERVAL.saturating_mul(3);
 /// The number of joins whose later parts are withheld, to see whether the application waits for them.
 const WITHHELD_JOINS: usize = 20;
-/// It does if its output then stays quiet for this long.
+/// How long the output must be quiet before it is checked for the ids of the withheld joins.
 const WITHHELD_QUIET: Duration = Duration::from_secs(3);
 
 /// Records what the control runs showed, so that the history can be checked on its own.
@@ -174,7 +174,8 @@ pub(super) async fn missing_output(
     {
         let entries = others.diverted.iter().cloned();
         let (own, diverted): (Vec<_>, Vec<_>) = entries.partition(|entry| entry.topic == *topic);
-        // The checker does not take such a topic for an output either.
+        // Skip a topic whose records are meant to be read again, such as a retry topic. The checker
+        // does not treat it as an output either.
         if own.iter().any(|entry| entry.role.has_reader()) {
             continue;
         }
@@ -215,7 +216,8 @@ fn missing_in(
 fn missing_without_ids(cx: &PipelineContext) -> Missing {
     Missing {
         ids: Vec::new(),
-        // A fetch does not show that a record has left the buffers, as a commit should.
+        // An application that keeps its own offsets shows progress only by fetching. Unlike a
+        // commit, a fetch does not imply that the outputs have left the application's buffers.
         has_newest: cx.is_control_run() || cx.keeps_own_offsets(),
     }
 }
@@ -229,7 +231,8 @@ fn has_enough_outputs(
     feeder: &Feeder,
 ) -> bool {
     if first.inputs != 0 {
-        // More outputs without ids can be more windows, of which the last is still open.
+        // Without ids, extra outputs do not prove completeness: the application may have aggregated
+        // over more windows, of which the last is still open.
         let has_more = first.has_ids && outputs.len() > first.outputs.len();
         return has_more || outputs.len() == first.outputs.len();
     }

@@ -105,7 +105,8 @@ impl ExtraTopic {
             partitions,
             ..self.cx.config.input.clone()
         };
-        // Its offsets must count its records.
+        // Drop the retention and compaction settings, so that the topic has a record at every
+        // offset.
         new.configs.retain(|(name, _)| !is_cleanup_setting(name));
         Request::CreateTopic(new)
     }

@@ -17,7 +17,8 @@ use super::{PipelineContext, control_runs, other_topics};
 pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     let stored = feeder.read_back().await;
     let input = stored.unwrap_or_else(|| feeder.accepted());
-    // In the other order, a retry that succeeds between the two reads would look consumed and lost.
+    // Read the other topics before the output. In the opposite order, an input that moved from a
+    // retry topic to the output between the two reads would appear to be consumed and lost.
     let others = other_topics::read(cx).await?;
     let output = cx.output_reader.read(cx).await?;
     for log in input.iter().chain(&output) {
@@ -47,7 +48,7 @@ fn record_other_outputs(cx: &PipelineContext, mut topics: BTreeMap<String, Vec<P
     if !cx.is_control_run() {
         topics.retain(|name, _| control_runs.other_outputs.contains_key(name));
     }
-    // A topic that does not exist is empty, and not unread.
+    // Record a topic that does not exist as empty. Without an entry, it would count as not read.
     for name in control_runs.other_outputs.keys() {
         if !topics.contains_key(name) {
             let empty = PartitionRead {

@@ -19,7 +19,8 @@ use super::topic_reader::read_topic;
 use super::visibility::PartitionLog;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// A cluster that starts with more topics has other users, so even its empty topics are excluded.
+/// If a cluster starts with more topics than this, it is assumed to have other users, and even its
+/// empty topics are excluded.
 const EXISTING_MAX: usize = 50;
 
 /// What the user has declared about an application. It overrides what its runs suggest.
@@ -78,7 +79,8 @@ pub(super) async fn read(cx: &PipelineContext) -> Result<OtherTopics> {
             if let Some(error) = &log.summary.error {
                 bail!("cannot read {}: {error}", log.summary.key);
             }
-            // A dead letter has ended there, even if something consumes it.
+            // An input in a dead-letter topic counts as a dead letter even if a group has consumed
+            // it.
             let position = if unconsumed == SideRole::DeadLetter {
                 None
             } else {
@@ -112,7 +114,8 @@ pub(super) async fn count_outputs(cx: &PipelineContext) -> Option<u64> {
     Some(count)
 }
 
-/// Returns whether an output grows only with the inputs. One that also gets heartbeats would never be quiet.
+/// Returns whether an output topic stops growing when the input stops. A topic that also gets
+/// heartbeats never does.
 fn comes_to_rest(output: &ControlRuns) -> bool {
     output.shape == Shape::Anonymous || output.outputs.iter().all(|record| record.id.is_some())
 }
@@ -177,7 +180,8 @@ fn unconsumed_role(cx: &PipelineContext, topic: &Topic, consumed: &Offsets) -> S
 /// Returns the names of the other topics that have records, as far as they can be found.
 pub(super) async fn written(cx: &PipelineContext) -> Vec<String> {
     let mut names = Vec::new();
-    // Otherwise, plimsoll itself or another user of the cluster wrote them.
+    // If the subject writes no other topics, any records in them come from plimsoll or from another
+    // user of the cluster.
     if !cx.subject.may_write_other_topics() {
         return names;
     }

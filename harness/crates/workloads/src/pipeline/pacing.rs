@@ -15,7 +15,8 @@ pub(super) const SLOW_INTERVAL: Duration = Duration::from_millis(250);
 /// The pause between two batches of a partition's input in a steady run. Each batch costs a request, a fetch
 /// and often a commit, and those limit how many such runs a machine carries.
 pub(super) const STEADY_BATCH_INTERVAL: Duration = Duration::from_millis(100);
-/// The interval at which such a run polls end offsets. It asks again whenever it needs fresh ones.
+/// The interval at which a steady run polls end offsets. Code that needs current offsets polls them
+/// again.
 pub(super) const STEADY_ENDS_INTERVAL: Duration = Duration::from_secs(1);
 /// The most that [`stall_backoff`] adds to a pause.
 const STALL_BACKOFF_MAX: Duration = Duration::from_secs(1);
@@ -23,7 +24,7 @@ const STALL_BACKOFF_MAX: Duration = Duration::from_secs(1);
 pub(super) const QUIET: Duration = Duration::from_secs(2);
 /// The most outputs in one entry, which keeps its line of the history far below the size limit.
 pub(super) const OUTPUTS_PER_ENTRY: usize = 100;
-/// The same for bare ids.
+/// The most ids in one entry of the history, which keeps its line far below the size limit.
 pub(super) const IDS_PER_ENTRY: usize = 1_000;
 
 /// Returns how much longer a steady run pauses between its requests if its group has committed nothing for

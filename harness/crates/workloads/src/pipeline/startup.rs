@@ -19,7 +19,7 @@ use crate::PipelineKind;
 const PROBE_INTERVAL: Duration = Duration::from_millis(400);
 /// How long to wait for the other instances once one consumes.
 const JOIN_GRACE: Duration = Duration::from_secs(20);
-/// The same, if no group with members is known.
+/// How long to wait for the other instances if no group with members is known.
 const DISCOVERY_GRACE: Duration = Duration::from_secs(3);
 /// An instance that exits this often during setup does not start.
 const EXITS_MAX: u64 = 3;
@@ -196,8 +196,9 @@ fn require_one_group(cx: &PipelineContext) -> Result<()> {
 
 /// Detects an application that has finished starting and does not consume the input.
 struct Idleness {
-    /// Changes while the application is starting. It is the end of its log until there is a group, and
-    /// then the number of groups, because an application that has joined one has started.
+    /// A value that keeps changing while the application starts. Until a group exists, it is the
+    /// end of the application's log. After that it is the number of groups, because an application
+    /// that has joined a group has started.
     activity: String,
     /// When it last changed.
     since: Instant,

@@ -89,7 +89,7 @@ impl Topic {
     ) -> Result<Response, ClientError> {
         let idle = self.idle.borrow_mut().entry(node).or_default().pop();
         let mut connection = idle.unwrap_or_else(|| self.client.connection(node));
-        // Boxing keeps the large future out of those of all callers.
+        // Boxing keeps this large future from increasing the size of every caller's future.
         let result = Box::pin(self.client.invoke(&mut connection, request, timeout)).await;
         self.idle
             .borrow_mut()

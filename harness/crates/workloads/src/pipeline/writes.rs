@@ -35,7 +35,8 @@ impl Writes {
                 (Api::OffsetCommit | Api::EndTxn, Stage::Sent) => {
                     self.ends_with_commit = self.open_sends.is_empty();
                 }
-                // The offsets of a transaction count only once a poll has seen them.
+                // Only plain commits are noted here. Offsets that are committed in a transaction
+                // count once a poll of the group has seen them.
                 (Api::OffsetCommit, Stage::Ended) if request.is_accepted() => {
                     if let Some((key, offset)) = request.commit() {
                         self.note_commit(key, offset);

@@ -127,7 +127,8 @@ impl TxnConfig {
             ),
             ("auto.offset.reset", "earliest"),
             ("max.poll.interval.ms", "10000"),
-            // Some libraries also apply it to JoinGroup, so it exceeds the rebalance timeout.
+            // Some libraries also apply this timeout to JoinGroup, so it must exceed the rebalance
+            // timeout.
             ("request.timeout.ms", "12000"),
             ("default.api.timeout.ms", "10000"),
             // A seek takes effect only after the pending fetch returns.

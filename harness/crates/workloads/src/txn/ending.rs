@@ -33,7 +33,8 @@ pub(super) struct Endings {
 impl Endings {
     pub fn next(&self, faults: TxnFaults, now_ns: u64, rng: &mut ChaCha8Rng) -> Ending {
         let mut due_ns = self.next_stall_ns.get().unwrap_or(now_ns + FIRST_STALL_NS);
-        // A stall and the restart after it can outlast the interval, and then nothing would ever commit.
+        // Leave time to recover after a stall. A stall and the restart after it can outlast the
+        // interval between stalls, and then no transaction would ever commit.
         if self.stalled_last.get() {
             due_ns = due_ns.max(now_ns + RECOVERY_NS);
         }

@@ -50,7 +50,8 @@ impl Transaction {
         };
         let format = match format.variation {
             Some(_) => format,
-            // Any size gives the record a payload. JavaScript would round a large number.
+            // Setting any size makes the harness send the value as text. Otherwise the adapter
+            // would get only a number, and JavaScript rounds large numbers.
             None => RecordFormat {
                 size: Some(0),
                 ..RecordFormat::default()

@@ -53,7 +53,8 @@ impl Injector {
         let thread = std::thread::Builder::new()
             .name("nemesis".to_owned())
             .spawn(move || {
-                // Otherwise the session would wait forever for a user-defined fault that panicked.
+                // Report a panic as a failure. Otherwise the session would wait forever for a
+                // user-defined fault that panicked.
                 if let Err(panic) = catch_panic(|| worker.run(&receiver)) {
                     let _ =
                         failures.send(Message::Failed(format!("the nemesis panicked: {panic}")));

@@ -252,7 +252,8 @@ impl Runner {
         }
     }
 
-    /// A run whose faults are over is already doing what a stop would make it do, and stays complete.
+    /// Stops the run if its stop time has passed. A run that has reached the heal phase is already
+    /// ending, so it is not stopped and still counts as complete.
     fn stop_in_time(&mut self) {
         let is_due = self.stop_time.is_some_and(|time| Instant::now() >= time);
         if is_due && !self.stopped && self.session.phase() < Phase::Heal {
@@ -289,8 +290,10 @@ impl Runner {
         self.step_at(Instant::now(), event);
     }
 
-    /// All that a step records has the time `now`. If the clock were read again, a pause of this
-    /// thread would make a poll seem to have begun after an acknowledgment that it preceded.
+    /// Passes `event` to the session and executes the resulting commands.
+    ///
+    /// Every entry that this records has the time `now`. If the clock were read again, a pause of
+    /// this thread would make a poll seem to have begun after an acknowledgment that it preceded.
     fn step_at(&mut self, now: Instant, event: Event) {
         let now_ns = self.clock.time_ns(now);
         let mut commands = Vec::new();

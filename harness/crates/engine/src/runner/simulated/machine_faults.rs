@@ -22,7 +22,8 @@ pub fn inject(
         FaultKind::DiskFull => cluster.fail_disk(node, Some(Failure::Full)),
         FaultKind::SlowDisk => cluster.slow_disk(node, SLOW_DISK_FACTOR),
         FaultKind::BitFlip => {
-            // Otherwise, the partition could stay offline and its remaining records unreadable.
+            // Let the node restart with records missing. Otherwise the partition could stay offline
+            // and its remaining records unreadable.
             cluster.accept_losses(node);
             let flipped = cluster.flip_bit(node);
             flipped.ok_or("the disk does not have enough data to corrupt")?;

@@ -156,7 +156,8 @@ impl Nemesis {
         };
         for node in ids {
             if loss == Loss::Records {
-                // Otherwise, a partition without a more complete replica would stay offline.
+                // Let the node restart with records missing. Otherwise a partition without a more
+                // complete replica would stay offline.
                 cluster.accept_losses(node);
             }
             cluster.kill(node, loss);

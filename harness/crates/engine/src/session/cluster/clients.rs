@@ -18,7 +18,7 @@ pub(in crate::session) struct ClientProgress {
 #[derive(Debug, Default)]
 struct Acks {
     last_ns: u64,
-    /// The same for the clients that are pinned to each node.
+    /// When the partition last acknowledged a write of the clients that are pinned to each node.
     pinned_ns: BTreeMap<NodeIndex, u64>,
 }
 

@@ -43,7 +43,8 @@ impl ObservedCluster {
         let replicas = node
             .recorder
             .select(previous, report, &self.numbering, now_ns)?;
-        // A node that was down may have written its last records before it stopped.
+        // Count growth as replication only if the previous poll succeeded. A node that was down may
+        // have written the new records before it stopped.
         if previous.is_some() {
             for tracked in &replicas {
                 if !tracked.replica.is_leader() && node.recorder.has_grown(tracked) {

@@ -56,7 +56,8 @@ impl PollRecorder {
         let tracked = report
             .into_iter()
             .flat_map(|report| numbering.tracked(report));
-        // Among the topics of clients, the run's own only shows that a node has loaded its replicas.
+        // If the clients' topics are tracked, do not record the run's own topic. It then only
+        // serves to show that a node has loaded its replicas.
         let replicas = tracked.filter(|tracked| {
             !numbering.tracks_all_topics || tracked.replica.topic != numbering.topic
         });

@@ -70,7 +70,8 @@ impl ObservedCluster {
         })
     }
 
-    /// The same, without the nodes.
+    /// Iterates over the reported replicas of the partition with this `number`, without their
+    /// nodes.
     pub(super) fn replicas_of(&self, number: i32) -> impl Iterator<Item = &ReplicaReport> {
         self.reported_replicas(number)
             .map(|reported| reported.replica)

@@ -13,7 +13,8 @@ use crate::session::membership::MemberEvent;
 use crate::session::node::{NodeIndex, NodeInfo};
 use crate::session::placement::Side;
 
-/// The least time that a wait gets although an earlier wait for the same thing has timed out.
+/// The minimum time limit of a wait, even if an earlier wait for the same recovery has used up the
+/// limit.
 pub const LAST_CHANCE_MS: u64 = 15_000;
 
 /// A wait for the recovery that has timed out, although no fault was left.

@@ -60,7 +60,7 @@ pub(super) enum Progress {
 pub(super) struct StepFailure {
     /// Completes a sentence whose subject is the step.
     pub reason: String,
-    /// What the step waited for in vain, although no fault was left.
+    /// The stall, if the step timed out waiting for a recovery although no fault was active.
     pub stall: Option<ObservedStall>,
 }
 

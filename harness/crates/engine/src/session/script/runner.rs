@@ -113,8 +113,9 @@ impl ScriptRunner {
         }
     }
 
-    /// Returns whether the steps may run. They first wait for the leaders, by which they choose their
-    /// default partition. A timed script cannot wait, and leaves the choice to each fault's salt.
+    /// Returns whether the steps may run. They first wait for the leaders to be known, because the
+    /// default partition depends on them. A timed script cannot wait, so each of its faults chooses
+    /// a partition from its own random salt.
     fn try_to_begin(&mut self, context: &StepContext<'_>) -> bool {
         if self.has_begun {
             return true;
@@ -190,7 +191,8 @@ impl ScriptRunner {
     fn step_failed(&mut self, number: &str, failure: StepFailure, context: &mut StepContext<'_>) {
         let StepFailure { reason, stall } = failure;
         context.cluster.has_stalled_early = stall.is_some() && context.faults.requested == 0;
-        // A caller goes on with further steps, during which the system may recover.
+        // An open script does not keep the stall, because its caller continues with further steps,
+        // during which the system may recover.
         if !self.is_open() {
             context.cluster.stall = stall;
         }

@@ -145,7 +145,7 @@ impl Sequence {
             } => self.operate(&step.number, operation, *in_background, context),
             Action::ForEach(group, _) => Ok(self.repeat_for_nodes(step, *group, context)),
             Action::ForEachDependency(body) => Ok(self.repeat_for_dependencies(body, context)),
-            // The runner starts their sequence.
+            // The script runner starts a separate sequence for the steps in `body`.
             Action::Meanwhile(body) => Ok(unread_outcome(json!({ "meanwhile": body.len() }))),
             Action::Feed(feed) => Ok(order_feed(*feed, context)),
             Action::Mirror(goal) => self.await_workload(&step.action, goal, context),
@@ -178,8 +178,11 @@ impl Sequence {
         Progress::Done(StepOutcome::Injected { inject })
     }
 
-    /// Only a caller's heal waits for a request. A scenario's background faults may never hit one, and
-    /// the wait would prolong its other faults.
+    /// Heals the faults with this `name`, or all of them.
+    ///
+    /// In an open script, it first waits briefly for a request fault to hit a request. A scenario
+    /// does not wait: its background faults may never hit a request, and waiting would prolong its
+    /// other faults.
     fn heal(&mut self, name: Option<&str>, context: &mut StepContext<'_>) -> Progress {
         if context.settings.is_open
             && self.injections.awaits_hit(name, context.faults)
@@ -239,7 +242,8 @@ impl Sequence {
     }
 
     fn sleep(&mut self, span: Span, context: &StepContext<'_>) -> Progress {
-        // Such a sleep lets the other nodes notice a failure.
+        // A sleep that is relative to the session timeout gives the other nodes time to notice a
+        // failure. If no node is running, there is nothing to wait for.
         if matches!(span, Span::PercentOfSession(_)) && context.cluster.is_wholly_disabled() {
             let slept_ms = self.elapsed_ms(context);
             return Progress::Done(StepOutcome::Slept { slept_ms });
@@ -266,8 +270,11 @@ impl Sequence {
         }
     }
 
-    /// Returns whether a leader may yet be observed. A pause of the harness makes all polls time
-    /// out, which hides the leaders until one succeeds. Only a fault explains a silent broker.
+    /// Returns whether to keep waiting until every partition has an observed leader.
+    ///
+    /// The wait is longer if a broker does not serve although no fault is active. A pause of the
+    /// harness can cause that: it makes all polls time out, which hides the leaders until a poll
+    /// succeeds.
     fn awaits_leaders(&mut self, context: &StepContext<'_>) -> bool {
         let is_unexplained = context.faults.by_id.is_empty() && !context.cluster.are_all_serving();
         let limit_ms = if is_unexplained {

@@ -22,7 +22,7 @@ use super::context::{StepContext, StepSettings};
 
 /// Added to the default timeout for controller elections and replica catch-up.
 pub(super) const TIMEOUT_MARGIN_MS: u64 = 60_000;
-/// The same for an optional step.
+/// The margin that is added to the default timeout of an optional step.
 const OPTIONAL_MARGIN_MS: u64 = 15_000;
 /// The longest wait for the recovery from a fault. A restarted node may never recover.
 const RECOVERY_MS_MAX: u64 = 60_000;
@@ -37,14 +37,15 @@ pub(super) fn timeout_ms(wait: &Wait, lacks_writes: bool, context: &StepContext<
     }
     match wait.condition {
         Condition::Recovered { .. } => RECOVERY_MS_MAX,
-        // It guards a fault that no system would survive.
+        // This wait precedes a fault that destroys records. No system survives that fault while
+        // replicas are still catching up, so the wait must not time out.
         Condition::Replicated => UNLIMITED_MS,
-        // These give up by themselves, and then hold.
+        // These conditions have their own time limits, after which they count as met.
         Condition::Working { .. } | Condition::Takeover { .. } => UNLIMITED_MS,
         Condition::Application(ApplicationState::FirstBatch) => UNLIMITED_MS,
         Condition::Application(ApplicationState::Progress) => group.progress_timeout_ms(),
         Condition::Application(_) if wait.is_optional => group.start_timeout_ms(),
-        // These can include the start of an instance.
+        // The wait may include the start of an instance, so add a margin.
         Condition::Application(_) => group
             .progress_timeout_ms()
             .saturating_add(TIMEOUT_MARGIN_MS),

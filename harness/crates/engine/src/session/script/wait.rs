@@ -32,7 +32,7 @@ pub(super) struct Waiting {
     acked_before: u64,
     /// The nodes that the target of the condition referred to.
     nodes: Vec<String>,
-    /// The partition that takes the place of the first.
+    /// The partition for a condition that names none. `None` means the first partition.
     default_partition: Option<String>,
     /// The high watermark of each partition when the step began.
     ends: BTreeMap<String, i64>,
@@ -44,7 +44,8 @@ pub(super) struct Waiting {
     pub instances: InstanceWatch,
 }
 
-/// What consumers have left to do. Fewer partitions count as less, whatever the records.
+/// What the consumers have left to read. Backlogs are ordered by the number of unreached partitions
+/// first, and only then by the number of records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Backlog {
     unreached_partitions: usize,
@@ -203,9 +204,11 @@ impl Waiting {
     }
 }
 
-/// Returns why an optional `wait` cannot be met, however long it lasts. Waiting on would only add to the
-/// downtime. A step with a timeout of its own may be meant to take that long, and a caller of an open
-/// script may have topics that we know nothing of.
+/// Returns the reason that an optional `wait` can never be met, if there is one. Waiting longer
+/// would only add to the downtime.
+///
+/// A step with its own timeout is never ruled out, because it may be meant to take that long.
+/// Neither is a step of an open script, whose caller may use topics that the session does not know.
 fn why_ruled_out(
     wait: &Wait,
     lacked_topic_ms: u64,

@@ -151,7 +151,8 @@ impl Instance {
         }
     }
 
-    /// Brings the log of a container up to date, which is slow. That of a process always is.
+    /// Updates the log file of a container, which is slow. The log file of a local process is
+    /// always current.
     pub fn save_log(&self) {
         if let Some(control) = &*lock(&self.0.control) {
             control.process.save_log(self.log());
@@ -198,8 +199,9 @@ impl Instance {
         });
     }
 
-    /// Lets the supervisor start the instance, if it has a process already. A container takes
-    /// seconds to start.
+    /// Schedules the start of an attached instance on its supervisor thread, because a container
+    /// takes seconds to start. A spare is not started. Returns `false` if the instance has no
+    /// process or container yet.
     pub(super) fn start_in_background(&self) -> bool {
         self.or_fail(|control| {
             control.restart_at = (!self.is_spare()).then(Instant::now);

@@ -25,7 +25,7 @@ pub(crate) fn request(topic: &str, version: i16) -> MetadataRequest {
     topics_request(&[topic], version)
 }
 
-/// Does the same for several `topics`.
+/// Requests `topics`, or all topics in versions where naming them could auto-create them.
 pub(crate) fn topics_request(topics: &[impl AsRef<str>], version: i16) -> MetadataRequest {
     if version < WITH_AUTO_CREATION_FLAG {
         return MetadataRequest::default().with_topics(None);

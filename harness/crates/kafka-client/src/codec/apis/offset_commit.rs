@@ -26,7 +26,7 @@ pub(crate) fn request(group: &str, topic: &str, offsets: &[(i32, i64)]) -> Offse
         .with_topics(vec![topic])
 }
 
-/// The first error stands for all.
+/// Returns the first error code of any partition as the result of the whole commit.
 pub(crate) fn response(response: OffsetCommitResponse) -> Result<GroupResponse, Malformed> {
     let topic = first(response.topics, "the OffsetCommit response has no topic")?;
     let failed = topic

@@ -27,7 +27,8 @@ pub(crate) struct Verifier {
 }
 
 impl Verifier {
-    /// Such a certificate has no extensions. A CA in the trust store must have issued it directly.
+    /// Verifies an X.509 version 1 certificate, which has no extensions. A CA in the trust store
+    /// must have issued it directly.
     fn verify_version_1(
         &self,
         certificate: &X509Certificate<'_>,

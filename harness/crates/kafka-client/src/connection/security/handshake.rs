@@ -49,7 +49,8 @@ enum Failure {
     Transport(TransportError),
     /// The listener's certificate is unacceptable.
     Certificate(String),
-    /// The settings are wrong, unless they have worked before.
+    /// The listener refused the handshake or the login. This means that the settings are wrong,
+    /// unless a handshake has succeeded with them before.
     Refused(String),
 }
 

@@ -121,7 +121,8 @@ impl Groups {
 
 impl Group {
     fn add_listing(&mut self, broker: i32, listed: ListedGroup, round: usize) {
-        // If a deposed coordinator lists it too, its members reset this in every round.
+        // A deposed coordinator may list the group too. As long as either listing has members,
+        // `empty_since` is reset in every round.
         self.empty_since = listed.is_empty.then(|| self.empty_since.unwrap_or(round));
         (self.coordinator, self.unlisted_rounds) = (broker, 0);
         self.was_joined = listed.was_joined;

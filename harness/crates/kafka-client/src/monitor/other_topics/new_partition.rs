@@ -23,8 +23,8 @@ pub(super) struct AwaitedGroup {
     reads_topic: bool,
     /// The high watermark of the last round in which no member had the partition.
     unassigned_end: i64,
-    /// That of the round before. The brokers are polled at the same time, so only this one is certain
-    /// to be from before the assignment.
+    /// The high watermark of the round before that of `unassigned_end`. The brokers are polled
+    /// concurrently, so only this earlier value is certain to precede the assignment.
     certain_end: i64,
     /// The number of records in the last event.
     reported_records: i64,
@@ -85,7 +85,7 @@ impl AwaitedGroup {
         {
             return Some(PartitionStart::After(log_start..first.offset));
         }
-        // Its commit shows that, even if no poll has seen its members.
+        // The commit shows that the group reads the topic, even if no poll has seen its members.
         self.reads_topic = true;
         self.report()
     }

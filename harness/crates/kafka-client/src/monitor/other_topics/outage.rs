@@ -44,7 +44,8 @@ impl Availability {
             obstacle,
         });
         outage.until_ns = outage.until_ns.max(round.start_ns);
-        // The metadata says more than a lack of responses does.
+        // An obstacle from the metadata is more specific than a leader that does not respond, so it
+        // replaces that.
         if matches!(outage.obstacle, WriteObstacle::SilentLeader(_)) {
             outage.obstacle = obstacle;
         }

@@ -24,14 +24,15 @@ pub(super) struct Partition {
     last_leader: Option<i32>,
     /// The highest committed offset that is known to be in the log.
     pub watermark: Option<Watermark>,
-    /// The same before this round. The brokers are polled at the same time, so only readings of
-    /// different rounds have a known order.
+    /// The value of `watermark` before this round. The brokers are polled concurrently, so only
+    /// readings of different rounds have a known order.
     pub earlier_watermark: Option<Watermark>,
     /// The epoch in which a high watermark was last read.
     read_epoch: Option<i32>,
     /// The epoch at the start of the watch, if no offsets of that epoch have been read.
     unread_epoch: Option<i32>,
-    /// The log start offset before the topic was changed to keep less, until it rises.
+    /// The log start offset from before the topic's settings were changed to retain fewer records.
+    /// It is cleared when the log start offset rises above it.
     pub kept_from: Option<i64>,
     pub groups: BTreeMap<String, Progress>,
     /// The groups that read the topic before it had this partition, and have no offset in it yet.
@@ -67,7 +68,8 @@ impl Partition {
 
     fn elect(&mut self, after: &Leadership) -> Option<WatchedChange> {
         let leader = after.leader?;
-        // A leader that returns has the longest log, unless its disk lost data.
+        // Reelecting the previous leader is not an unclean election: it has the longest log, unless
+        // its disk lost data.
         if self.last_leader.replace(leader) == Some(leader) {
             return None;
         }
@@ -89,7 +91,8 @@ impl Partition {
         };
         let epoch = reading.target.epoch;
         if let Some(offset) = reading.high_watermark {
-            // The first high watermark of an epoch is at least its start, so a rise is its own records.
+            // The first high watermark that is read in an epoch is at or above the epoch's start
+            // offset. Any later rise in the same epoch therefore covers records of that epoch.
             let before = self.read_epoch.replace(epoch);
             if offset > watermark.high_watermark && before == Some(epoch) {
                 watermark.record_epoch = Some(epoch);
@@ -186,7 +189,8 @@ impl Partition {
         let mut log_start = self.earlier_watermark.and_then(|log| log.log_start);
         let mut newest_start = self.watermark.and_then(|log| log.log_start);
         if config.keeps_every_key() {
-            // Compaction removes only records that later ones have replaced.
+            // Compaction removes only records that later ones have replaced, so a group whose
+            // offset is below the log start has missed nothing.
             log_start = log_start.map(|start| start.min(committed.offset));
             newest_start = None;
         }

@@ -146,7 +146,8 @@ async fn read_partitions(
     let epochs = select(led, |_, _, target| Some(target.epoch));
     let starts = offsets(broker, BulkRequest::LogStarts(epochs.clone())).await?;
     let watermarks = offsets(broker, BulkRequest::HighWatermarks(epochs)).await?;
-    // This comes second, so that it is below the high watermark only if a transaction is open.
+    // The last stable offset is read after the high watermark, so that it can be the lower of the
+    // two only if a transaction is open.
     let stalled = select(led, |_, _, target| target.has_stall.then_some(target.epoch));
     let mut stable = ByPartition::new();
     if !stalled.is_empty() {

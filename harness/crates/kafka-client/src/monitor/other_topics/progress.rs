@@ -48,8 +48,8 @@ pub(super) struct Commit {
 pub(super) struct Progress {
     /// A commit that awaits the next high watermark.
     unplaced: Option<Commit>,
-    /// Whether the coordinator has no offset. It also has none for a topic that is deleted or hidden,
-    /// so this too awaits the next high watermark.
+    /// Whether the coordinator has no offset for this partition. That is also true if the topic is
+    /// deleted or hidden, so it is reported only after the next high watermark has been read.
     pub is_missing: bool,
     /// The last commit, from the first one on that was in the log.
     last: Option<Commit>,
@@ -154,7 +154,9 @@ impl Progress {
             return None;
         }
         let is_unusual = self.pace.is_late() && removed.end - removed.start > self.pace.step_max;
-        // Retention can also overtake a late group by a little, but it does not stop at a commit.
+        // The records count as purged after reading if the group was keeping up, or if a small
+        // removal ended exactly at its commit. Retention can also overtake a late group by a
+        // little, but it does not stop exactly at a commit.
         self.is_purged |= !self.pace.is_late() || !is_unusual && commit.offset == log_start;
         (is_unusual && !self.is_purged).then_some(removed)
     }
@@ -198,7 +200,8 @@ impl Progress {
         changes.extend(self.review_stall(last, commit, end, stable));
         changes.extend(self.confirm_jump(commit, is_final));
         if commit.empty_since.is_none() {
-            // Whatever moves the offset after these members have left is judged anew.
+            // The group has members now. Forget what earlier moves suggested, so that a move after
+            // these members have left is assessed on its own.
             (self.jump, self.has_unjoined_consumers) = (None, false);
         }
         changes
@@ -227,7 +230,7 @@ impl Progress {
             .max(self.resets.read_end());
         let passed = first..commit.offset;
         let passes_records = has_records(&passed, log.high_watermark);
-        // A tool has read no record, so it has no leader epoch to commit.
+        // A tool that resets offsets has read no record, so it commits no leader epoch.
         let is_unlike_consumers =
             last.has_leader_epoch && !commit.has_leader_epoch && !self.pace.has_omitted_epoch;
         self.pace.advance(last, commit);
@@ -257,7 +260,8 @@ impl Progress {
     }
 
     fn rewind(&mut self, last: Commit, commit: Commit, log: Watermark) -> Vec<OffsetChange> {
-        // The group has already passed the records that are gone.
+        // The group passed the records below the log start before it moved back, so they must not
+        // be reported as removed before it read them.
         self.reported_end = self.reported_end.max(log.log_start.unwrap_or(0));
         self.jump = None;
         let had_consumers = !had_no_members(last, commit) || self.has_unjoined_consumers;
@@ -362,7 +366,8 @@ impl Progress {
 
 impl Pace {
     fn advance(&mut self, last: Commit, commit: Commit) {
-        // That high watermark was read before the group made this commit.
+        // The high watermark of the previous commit was read before the group made the new commit,
+        // so the group could have read every record below it.
         let known_end = last.log_end;
         self.is_behind = known_end.is_some_and(|end| commit.offset + MARKERS < end);
         self.step_max = self.step_max.max(commit.offset - last.offset);

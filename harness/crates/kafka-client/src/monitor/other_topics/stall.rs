@@ -64,7 +64,7 @@ impl Stall {
         is_first.then_some(OffsetChange::Stalled(stall))
     }
 
-    /// Ends it, and takes back the warning if there was one.
+    /// Ends the standstill. Returns an event that the group has resumed, if a stall was reported.
     pub fn end(&mut self) -> Option<OffsetChange> {
         let was_reported = std::mem::take(self).is_reported();
         was_reported.then_some(OffsetChange::Resumed)

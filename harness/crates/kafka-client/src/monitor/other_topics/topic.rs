@@ -40,7 +40,7 @@ pub(super) struct Topic {
     pub config: TopicConfig,
     /// The round in which they were last asked for.
     pub config_round: Option<usize>,
-    /// The earlier settings, while the topic keeps less than it did with them.
+    /// The previous settings, for as long as the current ones retain fewer records than they did.
     earlier_config: Option<TopicConfig>,
     /// What later rounds are compared with.
     shape: Option<TopicShape>,
@@ -107,7 +107,8 @@ impl Topic {
                 commits.push((index, committed));
             }
         }
-        // This includes the commits of this round, which the rebalance for a new partition can cause.
+        // Evaluate `commits_epochs` only now, so that it includes the commits of this round. The
+        // rebalance for a new partition can cause such commits.
         let (name, _) = group;
         let commits_epochs = self.commits_epochs(name);
         for (index, committed) in commits {

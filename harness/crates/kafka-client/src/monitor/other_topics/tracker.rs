@@ -195,7 +195,7 @@ impl Tracker {
         let entry = self.topics.entry(key.clone());
         let topic = entry.or_insert_with(|| Topic::new(is_new));
         if topic.dropped_by.remove(&broker).is_some() && key.id.is_none() {
-            // It may be another topic with the same name.
+            // Without an id, a topic that reappears may be a new topic with the same name.
             topic.forget();
         }
         let mut owned = BTreeMap::new();

@@ -26,7 +26,8 @@ impl Writes {
         };
         if end > earlier {
             self.rhythm.advance();
-            // The next round can still show records from before the change.
+            // Writes have continued, so forget the restriction. The round right after the change
+            // does not count, because it can still show records that were written before it.
             self.restriction
                 .take_if(|(_, seen)| round.number > *seen + 1);
         } else if !round.is_final {

@@ -30,7 +30,7 @@ pub fn run_stand_in(socket: &str, arguments: &[String]) -> u8 {
         Ok(code) => code,
         Err(error) => {
             let reason = format!("the shared JVM has died, or has run out of memory ({error})");
-            // Nobody may be reading.
+            // The write fails if the harness has already closed the pipe.
             let _ = writeln!(io::stdout(), "{}", json!({ "adapter_error": reason }));
             FAILURE
         }
@@ -74,7 +74,8 @@ fn relay(session: impl Read, mut stdout: impl Write, mut stderr: impl Write) -> 
         let [kind, length @ ..] = header;
         let mut body = vec![0; u32::from_be_bytes(length) as usize];
         frames.read_exact(&mut body)?;
-        // Like the adapter, it goes on to close its clients if nobody reads its output.
+        // Ignore write errors. Like a real adapter, the session must go on to close its clients
+        // even if nobody reads its output.
         let _ = match (kind, &body[..]) {
             (STDOUT, line) => stdout.write_all(line),
             (STDERR, text) => stderr.write_all(text),

@@ -188,7 +188,7 @@ impl Nemesis for Maintenance {
         };
         match result {
             Ok(verified) => Ok(Injection::Installed(verified)),
-            // A skipped fault gets no heal.
+            // The engine does not heal a skipped fault, so heal it here.
             Err(reason) => self
                 .heal(planned.id, targets)
                 .map(|_| Injection::Skipped(reason)),

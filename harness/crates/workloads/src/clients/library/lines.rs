@@ -34,7 +34,8 @@ pub struct Lines<R> {
     bytes_max: usize,
     /// The partial line, kept so that `next` is cancellation safe.
     partial: Vec<u8>,
-    /// The adapter's own error. It is repeated, because a caller may already have another error to return.
+    /// The error that the adapter reported about itself. Every later call of `next` returns it
+    /// again, because the first caller may already have had another error to return.
     failure: Option<String>,
 }
 

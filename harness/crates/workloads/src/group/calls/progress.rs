@@ -41,8 +41,8 @@ impl Progress {
         self.busy.remove(member);
     }
 
-    /// Makes every member busy until it polls again. The others would hide one that is blocked in a
-    /// call, because they take over its partitions.
+    /// Marks every member as busy until it polls again. Otherwise a member that is blocked in a
+    /// call would go unnoticed, because the other members take over its partitions.
     pub fn mark_all_busy(&mut self) {
         self.busy.extend(self.subscriptions.keys().cloned());
     }
@@ -71,7 +71,8 @@ impl Progress {
         }
     }
 
-    /// Returns whether `key` is getting records. Nobody waits for a partition that is not.
+    /// Returns whether the partition `key` has received records recently. Members wait for
+    /// deliveries only from such partitions.
     pub fn is_active(&self, key: &str) -> bool {
         self.written
             .get(key)

@@ -30,10 +30,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(40);
 const REACTION_SHARE: f64 = 0.4;
 /// The probability that a program may cause rebalances. They take seconds, in which few calls are possible.
 const REBALANCE_SHARE: f64 = 0.3;
-/// The probability that a member goes on calling during a fault. A call can end a stall that the fault
-/// has caused, so the other members wait.
+/// The probability that a member is impatient, which means that it keeps running programs during a
+/// fault. The other members wait for deliveries, because a call can end a stall that the fault has
+/// caused.
 const IMPATIENT_SHARE: f64 = 0.5;
-/// How long such a member waits for its partitions between two programs.
+/// During a fault, how long an impatient member waits for its partitions to deliver records before
+/// it starts its next program.
 const PATIENCE: Duration = Duration::from_millis(300);
 
 type Result<T> = std::result::Result<T, AdapterError>;
@@ -43,7 +45,8 @@ pub(super) struct Runner<'a> {
     consumer: Consumer<'a>,
     name: String,
     swarm: Swarm,
-    /// Whether its calls race with the library's recovery from a fault.
+    /// Whether the member keeps running programs during a fault, so that its calls race with the
+    /// library's recovery.
     is_impatient: bool,
     /// The subscription, which is empty if there is none.
     topics: Vec<String>,
@@ -74,7 +77,8 @@ impl<'a> Runner<'a> {
     pub async fn run(mut self) -> Result<()> {
         let all = topics::names(self.subject, &self.consumer.member.cx);
         while !self.consumer.member.must_close() {
-            // Scenarios and the drain wait for commits in the input.
+            // A member must return to the input topic, because scenario steps and the drain wait
+            // for commits there.
             let lacks_input = all
                 .first()
                 .is_some_and(|topic| !self.topics.contains(topic));
@@ -344,7 +348,8 @@ impl<'a> Runner<'a> {
             .await
     }
 
-    /// After any error, nothing is known about the subscription, so the member restarts.
+    /// Makes a call that replaces the member's subscription or manual assignment. After an error
+    /// the subscription is unknown, so every error is returned and the member restarts.
     async fn replace_interest(&mut self, call: ConsumerCall) -> Result<()> {
         self.perform(&call).await?;
         (self.topics, self.manual) = Default::default();
@@ -361,7 +366,8 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    /// Returns the positions that need a commit. Some libraries retry one for a deleted topic until it times out.
+    /// Returns the positions that need a commit. Deleted topics are left out, because some
+    /// libraries retry a commit for a deleted topic until it times out.
     fn uncommitted(&mut self) -> Vec<PartitionOffset> {
         let (mut offsets, ends) = (self.consumer.take_uncommitted(), self.ends());
         offsets.retain(|offset| ends.keys().any(|key| topic_of(key) == offset.topic));

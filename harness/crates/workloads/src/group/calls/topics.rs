@@ -42,7 +42,7 @@ struct Plan {
     may_be_deleted: bool,
 }
 
-/// The first always exists.
+/// The extra topics. The first one is created at the start and is never deleted.
 #[rustfmt::skip]
 const PLANS: [Plan; 3] = [
     Plan { suffix: "a", is_created_late: false, may_be_deleted: false },
@@ -158,7 +158,8 @@ impl Writer {
         self.subject.progress.borrow_mut().written.retain(is_other);
         self.topic.resize(0).await?;
         let may_return = self.client_has(Ability::RecreatedTopics);
-        // A client may never see the topic missing.
+        // Sometimes recreate the topic at once, so that a client may never notice that it was
+        // deleted.
         if may_return && self.topic.may_resize() && self.rng.random() {
             self.create().await?;
         }

@@ -17,8 +17,9 @@ use crate::pipeline::PipelineContext;
 use crate::pipeline::feeder::Feeder;
 use crate::pipeline::pacing::QUIET;
 
-/// The inputs per partition in the batch. An application that commits after every few records would
-/// stop at the same distance from the end again if that number were a divisor.
+/// The number of inputs per partition in the batch. It is prime, because an application that
+/// commits after every N records would stop at the same distance from the end again if N divided
+/// it.
 const BATCH_SIZE: usize = 7;
 
 /// What is known about the commits of the subject.

@@ -26,8 +26,11 @@ impl CrashWatch {
         }
     }
 
-    /// Returns whether an instance has kept exiting. One that restarts instead of retrying gets as much
-    /// time as a client library gets to reconnect, because it can exit several times in a second.
+    /// Returns whether an instance is in a crash loop.
+    ///
+    /// An application that restarts instead of retrying can exit several times in a second. The
+    /// number of exits therefore counts only after the time that a client library gets to
+    /// reconnect.
     pub fn is_loop(&self, cx: &PipelineContext) -> bool {
         let mut instances = cx.instances.iter().zip(&self.earlier_exits);
         self.since.elapsed() >= QUIET_IF_MISSING

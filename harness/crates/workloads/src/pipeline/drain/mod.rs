@@ -145,7 +145,8 @@ async fn await_subject(
         let status = wait.status(cx, feeder, commits);
         commits.update(cx, feeder, status.time_at_rest());
         if may_expire && status.lag > 0 && status.time_at_rest() >= QUIET_IF_MISSING {
-            // Nobody commits past records that expired before they were read, unless a new one follows.
+            // A consumer commits past records that expired before it read them only when it
+            // receives a newer record, so send one to each partition.
             may_expire = false;
             _ = timeout(cx.settle_limit(), feeder.feed_each_partition()).await;
         } else if commits.needs_batch(cx, feeder, status.time_at_rest()) {
@@ -171,7 +172,8 @@ async fn await_subject(
 /// Returns whether the request log shows that nothing more will happen: the application's last write was
 /// the commit of its last inputs, no send is in flight, and every output is there.
 async fn has_finished(cx: &PipelineContext, feeder: &Feeder) -> Result<bool> {
-    // A control run has yet to learn what follows a commit, and a later stage has commits of its own.
+    // A control run must keep watching, to learn whether outputs follow the last commit. With later
+    // stages, a commit of the input does not show that those stages have finished.
     if !is_output_visible(cx) || cx.is_control_run() || has_later_stages(cx) {
         return Ok(false);
     }
@@ -321,14 +323,16 @@ impl Wait {
         }
         match &self.output {
             OutputState::Complete if commits.may_never_reach_end() => 0,
-            // The outputs of new inputs show that it has recovered, and its commit would add nothing.
+            // The complete output shows that the application has recovered, so its next commit is
+            // not worth waiting for.
             OutputState::Complete
                 if commits.is_rare() && is_output_visible(cx) && !feeder.is_exhausted() =>
             {
                 0
             }
             OutputState::Complete => lag(&commits.consumed(cx), &feeder.acked_ends()),
-            // The newest outputs show that it has gone past the missing ones.
+            // The newest inputs have outputs, so the application has already gone past the inputs
+            // whose outputs are missing.
             OutputState::Incomplete(missing)
                 if commits.may_never_reach_end()
                     && !missing.has_newest
@@ -336,8 +340,9 @@ impl Wait {
             {
                 0
             }
-            // Every input that it has not committed has its output, so no commit can bring the missing ones.
-            // That does not hold for a further output, which must be complete if it is compared as a whole.
+            // The inputs whose outputs are missing are all committed, so waiting for another commit
+            // cannot help. The exception is an output that is compared with the control runs as a
+            // whole, which needs every input to be processed.
             OutputState::Incomplete(missing)
                 if commits.have_passed(cx, &missing.ids)
                     && !cx.control_runs().is_some_and(ControlRuns::needs_all_inputs) =>
@@ -363,7 +368,8 @@ async fn stuck_limit(cx: &PipelineContext) -> Option<Duration> {
     if !cx.config.is_steady {
         return Some(remaining.max(cx.subject.stuck_limit(Duration::ZERO)));
     }
-    // The members have had a healthy broker for the whole of that wait, so its outcome is known.
+    // In a steady run, the broker was healthy for the whole of the scenario's wait, so that time
+    // already counts toward the checker's limit.
     Some(cx.subject.stuck_limit(cx.steady_stall().await).max(QUIET))
 }
 

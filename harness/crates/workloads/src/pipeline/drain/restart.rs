@@ -52,8 +52,10 @@ pub(super) async fn run(
     }
 }
 
+/// Shuts the instances down gracefully, and returns whether all of them exited.
+///
 /// A buffer that is flushed by size never fills once the input ends. A graceful shutdown either
-/// flushes it or proves that its records are lost. Returns whether all instances exited.
+/// flushes it or proves that its records are lost.
 async fn shut_down(cx: &PipelineContext) -> bool {
     cx.instances.stop();
     let exited = async {

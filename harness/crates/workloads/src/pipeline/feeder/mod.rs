@@ -37,7 +37,8 @@ const CATCH_UP_NS: u64 = 250_000_000;
 const FEED_POLL_NS: u64 = 10_000_000;
 /// The size of a backlog without control runs.
 const DEFAULT_BACKLOG: usize = 500;
-/// The inputs of a control run, which took the application 5 to 15 s, make this many backlogs.
+/// The size of a backlog is the number of inputs of a control run divided by this. A control run
+/// takes the application 5 to 15 s.
 const BACKLOGS_PER_CONTROL_RUN: usize = 8;
 
 /// The inputs that have no output.
@@ -66,7 +67,7 @@ struct Ledger {
     pending: usize,
     /// The number of parts of joins that are not queued yet.
     delayed: usize,
-    /// Whether those must wait even when they are due.
+    /// Whether the delayed parts of joins are held back even when they are due.
     withholds_later_parts: bool,
     /// The parts that are sent a second time.
     resent: BTreeSet<i64>,
@@ -286,7 +287,7 @@ impl Feeder {
             && let Ok(inputs) = usize::try_from(control_runs.inputs)
         {
             size = inputs / BACKLOGS_PER_CONTROL_RUN;
-            // Such a run may not send more inputs than the control runs did.
+            // This run may not send more inputs than the control runs did, so use smaller backlogs.
             if control_runs.limits_inputs() {
                 size /= 2;
             }
@@ -311,7 +312,8 @@ impl Feeder {
         self.feed_burst(size).await;
         // A partition without a leader must not hold up the others.
         let _ = timeout(REQUEST_TIMEOUT, self.await_queued()).await;
-        // Nobody can wait for a backlog if the request log shows no fetches, or if none of it was written.
+        // A step cannot wait for the backlog to be fetched if the request log shows no fetches, or
+        // if none of the backlog was written.
         let can_be_awaited = self.cx.has_fetched() && self.end_offsets() != starts;
         self.cx.observed.borrow_mut().backlog = if can_be_awaited {
             Backlog::Sent(starts)

@@ -105,7 +105,8 @@ impl PartitionWriter {
         ids: &[i64],
         records: Vec<Record>,
     ) -> Outcome {
-        // A history has each value only once. No batch mixes resent inputs with new ones.
+        // A resent input gets no second `send`, because each value may be sent only once in a
+        // history. No batch mixes resent inputs with new ones.
         let is_new = ids
             .iter()
             .all(|id| !self.ledger.borrow().resent.contains(id));

@@ -83,7 +83,8 @@ impl OutputReader {
                 !is_first_read,
                 "{option} returned ids before any input was sent; empty the sink with --setup-command, because old ids would hide losses"
             );
-            // The first read proves nothing if it failed.
+            // If the first read failed, it could not detect old ids. Later reads detect those that
+            // are higher than any id sent so far.
             ensure!(
                 highest_id <= self.highest_id.get(),
                 "{option} returned ids that have not been sent; empty the sink, because old ids would hide losses, or check --output-id"

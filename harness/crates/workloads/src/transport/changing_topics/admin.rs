@@ -48,12 +48,14 @@ impl TopicAdmin {
 
     async fn call(&self, node: NodeIndex, request: Request) -> Option<Response> {
         let mut connection = self.client.connection(node);
-        // Boxing keeps the large future out of those of all callers.
+        // Boxing keeps this large future from increasing the size of every caller's future.
         let response = Box::pin(self.client.invoke(&mut connection, request, TIMEOUT));
         response.await.ok()
     }
 
-    /// Tries the brokers in turn, because some are down, and with ZooKeeper only the controller can.
+    /// Sends a request that creates, extends or deletes the topic, and returns whether it
+    /// succeeded. The brokers are tried in turn, because some may be down, and with ZooKeeper only
+    /// the controller accepts the request.
     async fn change(&self, request: Request) -> bool {
         let mut brokers = self.brokers();
         let first = self.turn.replace(self.turn.get() + 1) % brokers.len().max(1);

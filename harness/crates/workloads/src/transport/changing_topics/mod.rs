@@ -126,7 +126,8 @@ impl ChangingTopics {
 struct Life {
     from_ns: u64,
     partitions: i32,
-    /// A request that timed out can replace the topic at any time. This record is then missing.
+    /// A record written at the start of the period. A request that timed out can still replace the
+    /// topic at any time, and the absence of this record reveals that.
     barrier: Barrier,
     /// Whether the producer succeeded after the faults, if they have ended.
     probe: Option<bool>,
@@ -204,8 +205,8 @@ impl Topic<'_> {
         })
     }
 
-    /// Sends to the first partition until that succeeds. A client learns of the others only when its
-    /// metadata expires.
+    /// Sends to partition 0 until a send is acknowledged or the time limit passes. The other
+    /// partitions are not probed, because a client learns of them only when its metadata expires.
     async fn probe(&self) -> Option<Life> {
         let deadline = Instant::now() + RECOVERY_LIMIT;
         let mut life = self.begin(1).await;
@@ -227,7 +228,8 @@ impl Topic<'_> {
         })
     }
 
-    /// Records the partitions that can be read. The first comes last, to show that the topic is the same.
+    /// Reads the partitions and records their contents. Partition 0 is read last: if it still has
+    /// the barrier, the topic was not replaced during the reads. Otherwise nothing is recorded.
     async fn read(&self, life: Life) {
         let (to_ns, mut reads) = (self.writer.now_ns(), Vec::new());
         for partition in (0..self.partitions.get()).rev() {
@@ -238,7 +240,8 @@ impl Topic<'_> {
             return;
         }
         for (partition, mut records) in reads {
-            // A corrupt record has the lowest number, and any other negative one is a barrier.
+            // Drop the barriers, which have negative numbers. Keep `i64::MIN`, which marks a
+            // corrupt record.
             records.retain(|(_, value)| *value >= 0 || *value == i64::MIN);
             let read = TopicRead {
                 key: key(self.admin.name(), partition),

@@ -83,7 +83,7 @@ impl LibraryPlan {
     }
 }
 
-/// The way to one producer process.
+/// The channel that carries orders to one producer process.
 pub(super) type Queue = UnboundedSender<Order>;
 
 /// All producer processes of a run.

@@ -19,9 +19,10 @@ type Reply = oneshot::Sender<Result<Response, ClientError>>;
 
 /// A request for a producer process.
 pub(in crate::transport) enum Order {
-    /// The session gets the delivery report.
+    /// A send whose delivery report goes to the session.
     Client(ClientId, Produce),
-    /// The caller gets it, and decides how long to wait. The channel closes if the producer is gone.
+    /// A send whose delivery report goes to the caller, which decides how long to wait. The channel
+    /// closes if the producer is gone.
     Direct(NewRecord, Reply),
     /// The caller learns when the library has started or closed.
     Control(ClientsAction, Reply),

@@ -5,7 +5,8 @@
 //! Python, an exception ends the process only by passing through the adapter.
 
 const GO_LIBRARIES: [&str; 2] = ["github.com/IBM/sarama", "github.com/twmb/franz-go"];
-/// An error of the library's own classes may be a result that the adapter failed to handle.
+/// The built-in JavaScript errors that indicate a bug. The library's own error classes are left
+/// out, because such an error may be a normal result that the adapter failed to handle.
 const JAVASCRIPT_BUGS: [&str; 3] = ["TypeError", "RangeError", "ReferenceError"];
 
 /// Returns whether the library ended a process that exited with `code` after it wrote `stderr`.
