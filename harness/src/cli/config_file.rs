@@ -135,7 +135,8 @@ impl ConfigFile {
             {
                 &mut usage.used
             } else if key == Key::BootstrapServer && matches.contains_id(CONFIG) {
-                // The file of a watch must not pass by testing another cluster.
+                // An explicit config file with `bootstrap-server` is meant for that cluster.
+                // Ignoring the option would test a different cluster, and could pass.
                 let reason = not_accepted(key, command);
                 return Err(UsageError(format!("{}: {reason}", path.display())));
             } else {
@@ -253,7 +254,7 @@ fn to_arguments(
         (false, _) => return Err(entry.error(&format!("`{name}` must be true or false"))),
         (true, _) => Vec::from_iter(entry.items().iter().map(|item| format!("--{name}={item}"))),
     };
-    // Parsing them alone lets an error name the line.
+    // Parse these arguments separately, so that an error can name the line of the config file.
     match command
         .clone()
         .no_binary_name(true)
@@ -277,7 +278,8 @@ fn applies(command: &str, matches: &ArgMatches, setting: &Setting, given: &Overr
     match setting {
         Setting::BootstrapServer(_) => connects,
         Setting::CommandConfig(_) => connects || !given.contains(Key::BootstrapServer),
-        // The faults of a file are for `test`, and would replace the steps.
+        // The faults in the default config file are meant for `test`. `up` uses them only with an
+        // explicit `--config`.
         Setting::Faults(_) if command == "up" => matches.contains_id(CONFIG),
         Setting::Faults(faults) if is_watch => {
             faults.kinds.is_empty() && !given.contains(Key::FaultCommands)

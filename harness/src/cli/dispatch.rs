@@ -57,7 +57,7 @@ impl Cli {
 /// Runs one test and adds it to the index.
 fn test(given: &Overrides, components: Components) -> anyhow::Result<Exit> {
     let spec = resolve(&announce_project(given.clone())?)?;
-    // This is no error, because a config file may have these options for its runs without a scenario.
+    // Only warn, because a config file may set these options for its runs without a scenario.
     if spec.scenario().is_some()
         && let Some(key) = given.first_of(&[Key::Faults, Key::FaultTarget])
     {

@@ -110,7 +110,9 @@ fn read_suite(options: &OptionArgs<'_>) -> anyhow::Result<(Suite, Overrides)> {
     ))
 }
 
-/// A program's default faults are for its `test` command. Only the user's replace generated scenarios.
+/// Returns the options without the program's default faults, which are meant for its `test`
+/// command. Only faults that the user gives make a soak repeat a test instead of generating
+/// scenarios.
 fn without_own_faults(options: &OptionArgs<'_>) -> anyhow::Result<Overrides> {
     let test = options.overrides()?;
     let flags = options.flags()?.last();

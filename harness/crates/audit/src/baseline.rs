@@ -117,7 +117,8 @@ pub(crate) fn regression(
     })
 }
 
-/// Returns whether the figures of `before` exceed one of today's `limits`, although they met their own.
+/// Returns whether the baseline `before` exceeds the current limit of this `kind`, although it did
+/// not fail the limit of its own audit.
 fn had_looser_limit(before: &IncidentSummary, kind: FailureKind, limits: &Thresholds) -> bool {
     let mean = |sum: Option<u64>| sum?.checked_div(before.runs as u64);
     let exceeds_limit = match kind {

@@ -38,7 +38,8 @@ pub enum Change {
     Idempotence,
     ReplicationFactor(u16),
     MinInsync(u16),
-    /// A `min.insync.replicas` that no site reaches alone, and that writes need every site for.
+    /// A `min.insync.replicas` that is higher than the number of replicas in any one site, at the
+    /// price that writes can stop while a site is down.
     MinInsyncOverSites(u16),
     CleanElections,
     EligibleLeaderReplicas,
@@ -82,9 +83,9 @@ impl Scope {
 
 /// A serious disadvantage of a change.
 pub(crate) struct Drawback {
-    /// A few words that follow "which".
+    /// A short form that completes "..., which", such as "can stop writes while a site is down".
     pub clause: &'static str,
-    /// The same in full sentences.
+    /// The disadvantage in full sentences.
     pub text: &'static str,
 }
 
@@ -212,7 +213,7 @@ impl Change {
             }
             Self::SyncBatches => facts.syncs_batches,
             Self::Volumes => facts.volatile_data.is_empty(),
-            // Only the map of a run shows this.
+            // The sites of the controllers are in a run's site map, not in `facts`.
             Self::SpreadControllers => false,
             Self::RequestTimeoutMs(ms) => facts.request_timeout_ms == Some(ms),
             Self::MetadataAgeMs(ms) => facts.metadata_age_ms == Some(ms),
@@ -297,7 +298,9 @@ pub(crate) fn apply(changes: &[Change], setup: &Overrides, facts: &ClusterFacts)
     let options = &setup.options();
     let is_discovered = capabilities(options).is_discovered;
     let mut changed = setup.clone();
-    // In a cluster that plimsoll configures, these would follow the replication factor unnoticed.
+    // In a cluster that plimsoll configures, `min.insync.replicas` and the replication factor of
+    // the offsets topic default to values derived from the replication factor. Pin them, so that a
+    // rerun changes only one setting.
     let adds_replicas = changes
         .iter()
         .any(|change| matches!(change, Change::ReplicationFactor(_)));

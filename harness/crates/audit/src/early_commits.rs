@@ -11,16 +11,17 @@ use super::run_key::AuditRecord;
 /// The early commits in the runs of an audit.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct EarlyCommits {
-    /// Their number.
+    /// The number of early commits.
     pub count: u64,
-    /// The incidents that had some.
+    /// The incidents that had early commits.
     pub incidents: Vec<String>,
-    /// Those of them in which an instance crashed between one and its output.
+    /// The incidents in which an instance crashed between an early commit and the output of the
+    /// committed input.
     pub crashed_in: Vec<String>,
 }
 
 impl EarlyCommits {
-    /// Returns `None` if no run had one.
+    /// Sums up the early commits in `records`. Returns `None` if there were none.
     pub(super) fn of(records: &[&AuditRecord]) -> Option<Self> {
         let mut all = Self::default();
         for record in records {
@@ -41,7 +42,8 @@ impl EarlyCommits {
         (all.count > 0).then_some(all)
     }
 
-    /// Says why `incident` cannot pass, if it had early commits and no crash of the audit hit any.
+    /// Says why `incident` cannot pass: it had early commits, but no run of the audit crashed an
+    /// instance between an early commit and its output.
     pub(super) fn not_tested(&self, incident: &str) -> Option<Reason> {
         let is_affected = self.incidents.iter().any(|name| name == incident);
         (is_affected && self.crashed_in.is_empty()).then_some(Reason::EarlyCommitsWithoutCrash)

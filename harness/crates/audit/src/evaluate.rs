@@ -29,7 +29,8 @@ pub(crate) fn evaluate(
     let mut incidents: Vec<_> = names.map(|name| incident_result(&mut log, name)).collect();
     let first_round = std::mem::take(&mut log.missing);
     let early_commits = EarlyCommits::of(&unchanged_runs(&incidents, records));
-    // Until the last run has ended, its crash may still hit one.
+    // Wait until all planned runs have ended, because any of them may still crash right after an
+    // early commit.
     if let Some(early_commits) = &early_commits
         && first_round.is_empty()
     {
@@ -43,7 +44,8 @@ pub(crate) fn evaluate(
     let planned = || records.iter().filter(|record| manifest.plans(&record.key));
     let measured = || planned().filter_map(AuditRecord::finished);
     let setup = measured().next();
-    // The sites of a compose cluster are known only now. One row is enough to say that it has none.
+    // The sites of a compose cluster are known only after a run. If it has fewer than two, drop the
+    // incidents that need a link between sites, instead of listing each as not applicable.
     if !manifest.are_required && setup.is_some_and(|run| run.facts.site_count < 2) {
         incidents.retain(|incident| !lacks_second_site(incident));
     }
@@ -54,7 +56,9 @@ pub(crate) fn evaluate(
         unfixed_weak_settings(&manifest.overrides, run, &fixes)
     });
     let changes = change::combine(&[&fixes[..], &weak].concat());
-    // A rerun need not wait for the other incidents, but all changes together are known only after them.
+    // Queue the reruns of single incidents behind the planned runs, without waiting for those to
+    // end. The rerun with all changes must wait, because the full set of changes is known only
+    // then.
     let reruns = std::mem::replace(&mut log.missing, first_round);
     for key in reruns {
         if !log.missing.contains(&key) {
@@ -137,7 +141,7 @@ fn withhold_passes(early_commits: &EarlyCommits, incidents: &mut [IncidentResult
     }
 }
 
-/// Returns the first run that points to a bug, and whose incident has none among its own results.
+/// Returns the first run that suspects a bug which the result of its incident does not report.
 fn rerun_with_bug<'a>(
     incidents: &[IncidentResult],
     records: &'a [AuditRecord],
@@ -165,7 +169,8 @@ fn replay(manifest: &AuditManifest, record: &AuditRecord) -> Option<String> {
     if manifest.has_default_racks {
         test = test.without(&[Key::Sites]);
     }
-    // It is a scenario's default, and would contradict the short timers that the report lists.
+    // Scenarios have `default-timers` anyway. If it has no effect on this system and client,
+    // showing it in the command would contradict the short timers that the report lists.
     let options = test.options();
     if options.default_timers && !options.keeps_kafka_timers() && !options.keeps_client_timers() {
         test = test.without(&[Key::DefaultTimers]);

@@ -24,7 +24,8 @@ pub(crate) struct ApplicationBug {
     pub inputs: u64,
     /// The runs of those incidents that showed it.
     pub runs_with: usize,
-    /// Those that met their fault with work in flight, had a verdict, and did not show it.
+    /// The runs of those incidents that were conclusive and whose fault hit work in flight, but
+    /// that did not show the bug.
     pub runs_without: usize,
     /// The report of the example's run, relative to the audit's directory.
     pub evidence: Option<String>,
@@ -41,7 +42,7 @@ impl ApplicationBug {
         Outcome::Forbidden(Effect::of(self.example.anomaly))
     }
 
-    /// Returns whether the fix of this bug is not that of the `related` cause.
+    /// Returns whether the `related` cause has a different recommendation than this bug.
     pub(crate) fn needs_own_fix(&self, related: CauseKind) -> bool {
         related.recommendation(self.example.practices) != self.example.recommendation()
     }

@@ -24,7 +24,9 @@ const SERVERS_PER_CORE: usize = 3;
 const CORES_PER_START: usize = 2;
 /// The fewest servers of which a majority outlives a failure.
 const FAILOVER_SERVERS_MIN: u64 = 3;
-/// With room for fewer clusters that all start at once, it is faster to run more, and a few incidents alone.
+/// If the machine can start fewer clusters than this at full speed at once, it counts as crowded.
+/// It is then faster to run more clusters than that, and to run the timing-sensitive incidents
+/// alone.
 const UNDISTURBED_JOBS_MIN: usize = 3;
 /// The default heap of the published images, and what a JVM needs besides.
 const SERVER_MEMORY_BYTES: u64 = 1400 << 20;

@@ -33,7 +33,7 @@ pub struct AuditManifest {
     /// Whether only the audit's defaults give the cluster sites, so that its report is not about them.
     pub(crate) has_default_racks: bool,
     pub(crate) incidents: Vec<String>,
-    /// Whether the user named the incidents, so that one that does not apply prevents a pass.
+    /// Whether the user named the incidents. An incident that does not apply then prevents a pass.
     pub(crate) are_required: bool,
     /// The seed of each incident's first run.
     pub(crate) seed: u64,
@@ -62,7 +62,8 @@ impl AuditManifest {
         let missing = match summary.valid {
             None if !self.are_required => return Coverage::NotApplicable,
             None | Some(Validity::Unknown) => Reason::quoted(summary.reasons()),
-            // A baseline can accept the failure, but not what the other runs would have shown.
+            // A baseline may accept this failure, but the missing runs could have shown a worse
+            // one.
             Some(Validity::Invalid) if summary.runs < self.runs => Reason::RunsMissing,
             Some(Validity::Valid | Validity::Invalid) => return Coverage::Exercised,
         };
@@ -125,7 +126,8 @@ impl AuditManifest {
     /// Returns the options without those that every audit of this setup adds itself.
     fn own_overrides(&self) -> Overrides {
         let mut defaults = incident_defaults(&self.overrides.options());
-        // The report is about the sites only if the user has named them.
+        // Keep a `sites` option that the user gave, even if it equals the default, because it makes
+        // the report cover the sites.
         defaults.retain(|setting| self.has_default_racks || setting.key() != Key::Sites);
         let settings = self.overrides.iter();
         settings
@@ -142,7 +144,8 @@ impl AuditManifest {
             None => overrides.command_line("audit"),
         };
         let limits = &self.thresholds;
-        // No limit at all follows from the other options.
+        // Omit `--max-lost` if the other options imply its value: the default, or no limit for
+        // at-most-once delivery.
         let implied = [catalog::default_max_lost(&overrides.options()), u64::MAX];
         if !implied.contains(&limits.max_lost) {
             command += &format!(" --max-lost {}", limits.max_lost);

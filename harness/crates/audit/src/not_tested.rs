@@ -53,7 +53,9 @@ fn why_topic_is_unknown(setup: &Overrides, run: &FinishedRun) -> Option<Reason> 
     })
 }
 
-/// A crash can miss them if the cluster has no network faults to hold back replication, or few writes.
+/// Returns whether writes did not wait for the followers, and yet no record was lost. The crash may
+/// then have missed the unreplicated records, because there were few writes or no network fault
+/// held back replication.
 fn has_missed_records_at_risk(run: &FinishedRun) -> bool {
     run.records_at_risk.is_some() && run.totals.lost_acked == Some(0)
 }
@@ -69,7 +71,8 @@ pub(crate) fn coverage(
         RunResult::Unsupported(reason, _)
         | RunResult::Usage(reason, _)
         | RunResult::Failed(reason, _) => Some(Reason::quoted(reason)),
-        // It measures nothing that a limit could apply to.
+        // A run with a full backlog tests only progress, so the limits on downtime and duplicates
+        // do not apply.
         RunResult::Finished(run) if run.pipeline.backlog_count.is_some() => untested_incident(run),
         RunResult::Finished(run) => untested_incident(run)
             .or_else(|| untested_downtime(run, limits))

@@ -44,7 +44,7 @@ pub(crate) fn publish(
     json["notes"] = json!(manifest.notes);
     json["replay"] = json!(manifest.replay());
 
-    // The user appends these lines to a file whose last line may have no end.
+    // The user appends these properties to their own file, which may not end with a newline.
     let line_end = text_if(manifest.settings_file.is_some(), "\n");
     for (name, text) in [
         (OVERRIDE_FILE, report.compose_override()),

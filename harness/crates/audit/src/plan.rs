@@ -36,7 +36,8 @@ impl RunPlan for AuditPlan<'_> {
 
     fn missing(&self, records: &[AuditRecord]) -> Vec<RunKey> {
         let mut missing = evaluate(&self.dir.manifest, None, records).missing;
-        // At the start, no other cluster has to end first. Their reruns then follow at once.
+        // Start with the runs that need the machine to themselves, while no other cluster has to
+        // end first. Their reruns also go ahead of the other runs.
         missing.sort_by_key(|key| !self.runs_alone(key));
         missing
     }

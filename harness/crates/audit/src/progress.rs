@@ -58,7 +58,7 @@ pub fn summarize_log(
 ) -> anyhow::Result<LogSummary> {
     let total = manifest.planned_count();
     let mut done = total;
-    // The log lacks the runs without a verdict, so those of a finished audit would seem to be missing.
+    // The log omits runs without a verdict. In a finished audit they would be counted as missing.
     if !manifest.header.finished {
         let missing = evaluate(manifest, None, records).missing;
         done -= missing.iter().filter(|key| manifest.plans(key)).count();

@@ -122,7 +122,8 @@ impl BrokerCrash {
         })
     }
 
-    /// Describes how the changes make it fail in a new way. A longer downtime is only a cost.
+    /// Describes a failure of the broker crash that occurs only with the changes. A longer downtime
+    /// does not count, because it is reported as a cost.
     fn harm(&self) -> Option<String> {
         let mut failures = self.after.failures.iter();
         let is_new = failures
@@ -131,7 +132,8 @@ impl BrokerCrash {
         (self.before.runs > 0 && (is_new || has_new_bug)).then(|| self.after.reasons())
     }
 
-    /// Returns whether it fails with the changes only as it did without them.
+    /// Returns whether the broker crash fails both without and with the changes, and in no new way
+    /// with them.
     fn is_known_failure(&self) -> bool {
         self.before.is_invalid() && self.after.is_invalid() && self.harm().is_none()
     }
@@ -163,8 +165,8 @@ struct CombinedRerun {
     summary: Option<IncidentSummary>,
 }
 
-/// Settings interact, so the broker crash, each fixed incident and each one at risk are rerun with
-/// `all` changes.
+/// Reruns the broker crash, each fixed incident and each incident at risk with `all` changes
+/// together, because settings can interact.
 pub(crate) fn verify_together(
     log: &mut RunLog<'_>,
     incidents: &mut [IncidentResult],

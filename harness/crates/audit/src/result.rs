@@ -24,7 +24,7 @@ pub(crate) struct AuditResult {
     /// The bugs of an application.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub findings: Vec<ApplicationBug>,
-    /// Its commits that passed unfinished inputs.
+    /// The application's commits of inputs whose outputs had not been acknowledged.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub early_commits: Option<EarlyCommits>,
     pub incidents: Vec<IncidentResult>,
@@ -63,7 +63,8 @@ pub(crate) struct AuditResult {
     /// The first run that has a verdict, which describes the setup.
     #[serde(skip)]
     pub setup: Option<FinishedRun>,
-    /// The first rerun that points to a bug, if its incident did not with the user's own settings.
+    /// The first rerun that suspects a bug, if the same incident showed none with the user's own
+    /// settings.
     #[serde(skip)]
     pub rerun_with_bug: Option<AuditRecord>,
     /// The runs to execute next. Reruns come after the incidents.
@@ -126,7 +127,8 @@ pub(crate) struct IncidentResult {
 }
 
 impl IncidentResult {
-    /// Returns the words of the result, and what the audit makes of it where they do not imply that.
+    /// Returns the result as text, with a remark if it is a regression, matches the baseline or
+    /// exceeds a limit.
     pub(crate) fn label(&self) -> String {
         if self.regression.is_some() {
             format!("{}; regression", self.summary.result)
@@ -237,7 +239,8 @@ impl AuditResult {
         if results.iter().all(|result| result.effect().is_none()) {
             results.extend(self.failing().filter_map(exceeded_limit));
         }
-        // An inconclusive run can exceed a limit, and an incident that no longer applies is a regression.
+        // An audit can fail without proof of a violation: an inconclusive run can exceed a limit,
+        // and an incident that no longer applies is a regression. The result is then inconclusive.
         let is_proven = without_faults.is_some() || self.failing().any(has_conclusive_run);
         let valid = match self.valid {
             Validity::Invalid if !is_proven => Validity::Unknown,

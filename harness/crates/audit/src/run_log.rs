@@ -16,7 +16,7 @@ const REPEATS_MAX: usize = 4;
 pub(crate) struct RunLog<'a> {
     pub manifest: &'a AuditManifest,
     records: &'a [AuditRecord],
-    /// The runs that were asked for in vain, in that order.
+    /// The runs that were looked up but are not in the log yet, in the order of the lookups.
     pub missing: Vec<RunKey>,
 }
 
@@ -77,7 +77,8 @@ impl<'a> RunLog<'a> {
         record
     }
 
-    /// Returns the runs that count, and the number of those that are repeated instead.
+    /// Returns the runs that count toward the result, and the number of runs that are discarded and
+    /// repeated because their fault hit no work in flight.
     fn counted(&self, incident: &str, changes: &[Change]) -> (Vec<&'a AuditRecord>, usize) {
         let mut records = Vec::new();
         let mut repeats = 0;

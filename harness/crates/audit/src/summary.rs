@@ -84,7 +84,8 @@ fn conclude<K>(runs: &[CheckedRun<'_, K>], planned: usize) -> (Option<Validity>,
     let unexercised = runs.iter().find(|run| !run.is_exercised());
     match (conclusion.valid, unexercised.map(|run| &run.record.outcome)) {
         (Validity::Invalid, _) => (Some(Validity::Invalid), None),
-        // Only a first run may reveal the facts that make the later ones pointless.
+        // The first run may reveal that the incident does not apply. That decides the result,
+        // although later runs are then missing.
         (_, Some(RunResult::NotApplicable(reason, _))) => (None, Some(reason.clone())),
         (Validity::Unknown, _) => (
             Some(Validity::Unknown),
@@ -182,12 +183,13 @@ impl IncidentSummary {
         self.figures.write_downtime?.ms()
     }
 
-    /// Does the same for reads.
+    /// Returns the read downtime in milliseconds, unless it is open or was not measured.
     pub fn read_downtime_ms(&self) -> Option<u64> {
         self.figures.read_downtime?.ms()
     }
 
-    /// Says what was lost, if the scenario and not the system has decided the number of records.
+    /// Describes the loss in words if a count of records would mislead, because it depends on the
+    /// scenario's timing rather than on the system.
     pub fn loss_figure(&self) -> Option<String> {
         match &self.figures.loss {
             None
@@ -262,7 +264,8 @@ impl IncidentSummary {
         Vec::from_iter(failures.chain(self.reason.as_deref())).join("; ")
     }
 
-    /// Returns the words of the result, and what the audit makes of it where they do not imply that.
+    /// Returns the result as text, with a remark such as "over the limit" if the result alone does
+    /// not show how the audit counts it.
     pub(crate) fn audit_label(&self) -> String {
         join(
             [self.result.to_string().as_str(), self.audit_remark()],

@@ -62,7 +62,8 @@ impl Thresholds {
         };
         add(FailureKind::Loss, self.loss(run));
         add(FailureKind::Duplicates, self.duplicates(run));
-        // Without writes there is nothing to consume, and a stall says more than its downtime.
+        // Report only the worst of these. Consumers have nothing to read once writes stop, and a
+        // stall implies downtime.
         if let Some(exit) = &run.scenario.fatal_exit {
             let message = format!("the cluster did not recover, because {exit}");
             add(FailureKind::WritesStopped, Some(message));
@@ -82,7 +83,8 @@ impl Thresholds {
         failures
     }
 
-    /// Returns whether `run` showed nothing because of its timing, so that another one may.
+    /// Returns whether `run` did not fail, but none of its faults hit work in flight, so that it is
+    /// worth repeating.
     pub(crate) fn has_missed(&self, run: &FinishedRun) -> bool {
         run.pipeline.missed_count.is_some() && self.failures(run).is_empty()
     }
@@ -123,7 +125,7 @@ impl Thresholds {
         })
     }
 
-    /// Returns for how long writes were awaited in vain, unless that is acceptable.
+    /// Returns for how long writes stalled without resuming, unless the audit accepts that stall.
     fn forbidden_stall_ms(&self, run: &FinishedRun) -> Option<u64> {
         // Nothing can take over from the only broker, so the limit on downtime applies to its restart.
         if run.scenario.lacked_replica && run.facts.brokers == 1 {
@@ -139,7 +141,7 @@ impl Thresholds {
     }
 }
 
-/// Says that `clients` were awaited in vain for `ms`.
+/// Says that `clients` stopped during the fault, and did not resume within `ms`.
 fn stall(clients: &str, ms: u64, run: &FinishedRun) -> String {
     let fault = match &run.scenario.stalled_rack {
         Some(rack) if !run.sites.sides.is_empty() => format!("site {rack} was cut off"),
@@ -167,7 +169,8 @@ fn violation(run: &FinishedRun) -> Option<String> {
             join(run.violations.keys(), ", ")
         )
     };
-    // Only the findings of an application or a mirror are worded for their reader.
+    // Only an application's or a mirror's finding has a message that suits the report. Otherwise,
+    // list the anomalies.
     let has_sentences = run.tests_application || run.mirror.is_some();
     let finding = run.finding.clone().filter(|_| has_sentences);
     Some(finding.unwrap_or_else(names))

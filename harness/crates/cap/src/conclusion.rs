@@ -96,7 +96,8 @@ impl CapConclusion {
                 return String::new();
             }
         };
-        // Duplicates and reordering are anomalies too.
+        // Count the runs that the sentence covers. It speaks of violations or anomalies in general,
+        // so their effects need not be equal.
         let is_alike = |result: Outcome| match (self.outcome, result) {
             (Outcome::Forbidden(_), Outcome::Forbidden(_)) => true,
             (Outcome::Permitted(own), Outcome::Permitted(_)) if own > Effect::Outage => true,

@@ -46,9 +46,10 @@ pub fn capabilities(options: &Options) -> Capabilities {
     cluster
         .defaults
         .set(Setting::ClientPlacement(Placement::Everywhere));
-    // Without the file system, the data of a container is out of reach even for a wipe.
+    // Even a wipe needs FUSE, because the harness has no other access to a container's data.
     cluster.needs_fuse = FaultKind::affects_storage;
-    // A command shares the host's network.
+    // Only an application that is a compose service can be cut off. A command shares the host's
+    // network.
     cluster.isolates_instances =
         options.app_service.is_some() && matches!(options.fault_plane, Plane::All | Plane::Client);
     cluster.refuse_options(
@@ -158,7 +159,7 @@ fn select_mirror(given: Overrides, mirrors: &[MirrorService]) -> Overrides {
         return given;
     }
     let given = given.with(Setting::Workload(WorkloadChoice::Mirror));
-    // The run asks the user to choose among several.
+    // With several mirrors, the run fails later and asks the user to choose one.
     let [mirror] = mirrors else {
         return given;
     };
@@ -379,7 +380,7 @@ impl Containers {
     fn end_mirror(&mut self, topic: &str, outcome: &mut RunOutcome) -> anyhow::Result<()> {
         self.live = LiveNodes::default();
         if outcome.is_complete() {
-            // The recorder raises the time to that of the last operation.
+            // Time 0 is a placeholder, which the recorder raises to the time of the last operation.
             let log = self.compose.mirror_log(topic)?;
             outcome.recorder.record(&mut log.to_op(), 0);
             self.compose.kill_mirror()?;

@@ -15,7 +15,7 @@ impl Durability {
     /// Returns a key that is lower for a topic that fails in a more ordinary incident.
     pub(crate) fn rank(self) -> impl Ord {
         let acknowledging = self.min_insync.min(self.replicas);
-        // With none to spare, the crash of any broker stops the writes.
+        // Without a spare replica, the crash of any one replica stops the writes.
         let spare = self.replicas - acknowledging;
         (
             self.replicas > 1,

@@ -72,7 +72,7 @@ pub struct ClusterInfo {
     pub job_problems: Vec<String>,
     /// Whether the topics that exist before the first test are those that a compose project has created.
     pub(crate) has_project_topics: bool,
-    /// Those topics, once they have been read.
+    /// The topics that the compose project has created, once they have been read.
     pub(crate) project_topics: Option<Vec<ProjectTopic>>,
     /// Where built-in brokers that run as local processes report what they lack.
     pub missing_features: MissingFeatureFiles,

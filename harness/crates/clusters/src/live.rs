@@ -141,7 +141,7 @@ impl LiveNodes {
             watcher: execution.watcher,
         })?;
         for mut op in requests.into_iter().flat_map(|requests| requests.finish()) {
-            // The recorder raises the time to that of the last operation.
+            // Time 0 is a placeholder, which the recorder raises to the time of the last operation.
             outcome.recorder.record(&mut op, 0);
         }
         check_proxies(info, &mut outcome);
@@ -159,7 +159,7 @@ fn check_proxies(info: &ClusterInfo, outcome: &mut RunOutcome) {
         let failed = HarnessFailed {
             reason: reason.to_owned(),
         };
-        // The recorder raises the time to that of the last operation.
+        // Time 0 is a placeholder, which the recorder raises to the time of the last operation.
         outcome.recorder.record(&mut failed.to_op(), 0);
         outcome.failure = Some(HarnessError(failed.reason));
     }

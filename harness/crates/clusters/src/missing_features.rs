@@ -1,4 +1,4 @@
-//! Reads what clients have asked the built-in brokers for in vain.
+//! Reads which unimplemented features the clients have requested from the built-in brokers.
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;

@@ -45,7 +45,8 @@ impl ComparisonResult<'_> {
     }
 }
 
-/// Keeps a mirror that lost nothing with its primary from looking safe.
+/// Warns that a mirror lost nothing only because no record was in flight when its primary was
+/// destroyed.
 fn lucky_mirrors(all: &[Tradeoff<'_>]) -> String {
     let lucky = all.iter().filter(|row| row.had_nothing_in_flight());
     let lucky = Vec::from_iter(lucky.map(|row| row.label()));
@@ -56,7 +57,8 @@ fn lucky_mirrors(all: &[Tradeoff<'_>]) -> String {
     text_if(!lucky.is_empty(), caveat)
 }
 
-/// Keeps a run that passed without a safeguard of another configuration from looking safe.
+/// Warns about configurations that lost nothing in some incident, but lack a safeguard that another
+/// one has.
 pub(super) fn lucky_weaker_settings(all: &[Tradeoff<'_>]) -> String {
     let lucky = all.iter().filter(|row| {
         let mut results = row.results.iter();
@@ -71,7 +73,7 @@ pub(super) fn lucky_weaker_settings(all: &[Tradeoff<'_>]) -> String {
     text_if(!lucky.is_empty(), caveat)
 }
 
-/// Keeps a configuration that was spared an incident from looking safe.
+/// Warns about configurations that lost nothing, but to which not every incident applies.
 fn missed_incidents(all: &[Tradeoff<'_>]) -> String {
     let spared = all
         .iter()

@@ -179,7 +179,8 @@ impl Comparison {
         if self.has_only_site_incidents() {
             return BETWEEN_SITES.map(str::to_owned).into();
         }
-        // The controllers and replicas that a layout implies are tested by the incidents of its sites.
+        // A layout of sites implies its controllers and replicas, which the site incidents already
+        // test. Add the incidents for such a setting only if another option varies it.
         let is_chosen = |key: Key| {
             let axes = self.layout_axes.iter().filter(|axis| **axis != Key::Sites);
             let mut settings = axes.flat_map(|axis| matrix.values(*axis));

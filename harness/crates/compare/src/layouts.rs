@@ -52,7 +52,8 @@ impl ComparisonResult<'_> {
             .iter()
             .map(|map| map.mirror_caveat())
             .find(|caveat| !caveat.is_empty());
-        // The list of problems says this about an untested site.
+        // Omit the note about spared sites if the list of problems already explains an untested
+        // site.
         let is_explained = destructions
             .iter()
             .any(|result| result.summary.untested_site.is_some());

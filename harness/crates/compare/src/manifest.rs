@@ -17,7 +17,8 @@ pub struct CompareManifest {
     pub(crate) header: Header,
     #[serde(rename = "options")]
     pub(crate) matrix: Matrix,
-    /// Whether the systems are compose files that all have racks or a mirror. A merge may not have those files.
+    /// Whether the systems are compose files that all have racks or a mirror. It is stored because
+    /// `merge` may run on a machine without those files.
     pub(crate) varies_compose_sites: bool,
     /// The incidents that the user named.
     pub(crate) incidents: Vec<String>,

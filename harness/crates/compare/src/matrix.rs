@@ -68,7 +68,8 @@ impl ComparisonResult<'_> {
 
     fn cell(&self, result: &ConfigurationResult, medium: Medium) -> Cell {
         let mut lines = vec![result.summary.result.to_string()];
-        // A layout's run that ended before its fault has lost nothing, but that is not its result.
+        // Omit the figures of an inconclusive layout without loss. Its run may have ended before
+        // the fault, so "0 lost" would mislead.
         let is_empty = result.is_inconclusive() && result.runs_with_loss == 0;
         if !(is_empty && self.comparison.compares_layouts()) {
             let recoveries = recoveries(result);

@@ -57,7 +57,8 @@ impl ComparisonResult<'_> {
     pub(super) fn brief(&self) -> Brief {
         let headline = self.headline();
         let table = self.table(&self.tradeoffs(), &MAIN_MEASURES, with_wide_range);
-        // The table shows why the others did worse.
+        // If there is a best configuration, omit the cause, because the table shows why the others
+        // did worse.
         let cause = text_if(self.best().is_empty(), &headline.cause);
         let mut configurations = self.comparison.configurations.iter();
         let short_timers =
@@ -226,7 +227,7 @@ fn loss_text(tradeoff: Tradeoff<'_>) -> String {
     match tradeoff.results {
         _ if tradeoff.lost().or(tradeoff.missing()).is_none() => NOT_MEASURED.to_owned(),
         _ if !tradeoff.has_loss() && tradeoff.had_full_test() => "none".to_owned(),
-        // What was not tested may lose records.
+        // The test was incomplete, so records may still be lost in what it did not cover.
         _ if !tradeoff.has_loss() => NONE_SEEN.to_owned(),
         [only] => single_loss(&only.summary),
         _ if incidents.len() == applicable.len() && incidents.len() > 1 => {

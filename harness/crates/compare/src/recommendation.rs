@@ -115,8 +115,9 @@ enum Change {
     NotMeasured,
 }
 
-/// States the price of the first of the `winners`, compared with the fastest of the configurations that
-/// are less safe. A gap that the tables show is never denied, even if it may be noise.
+/// States the cost of the first of the `winners`, compared with the fastest of the configurations
+/// that are less safe. A difference that is visible in the tables is always reported, even if it
+/// may be noise.
 pub(crate) fn cost(winners: &[Tradeoff<'_>], all: &[Tradeoff<'_>]) -> String {
     let Some(&best) = winners.first() else {
         return String::new();
@@ -160,7 +161,7 @@ fn fastest_alternative<'a>(best: Tradeoff<'_>, all: &[Tradeoff<'a>]) -> Option<T
         let median = tradeoff.speed.get(Measure::MedianLatency);
         median.map_or(f64::INFINITY, |median| median.value)
     };
-    // Without any speed, at least the downtime should be comparable.
+    // If no latency was measured, prefer a configuration that has a downtime to compare.
     let lacks_downtime = |tradeoff: &Tradeoff<'_>| {
         tradeoff
             .results

@@ -98,7 +98,8 @@ impl ConfigurationResult {
             harness_failures: errors.count(),
             runs_with_loss: losses.iter().filter(|(lost, _)| *lost > 0).count(),
             checked: sum_measured(losses.iter().map(|(_, all)| Some(*all))).unwrap_or(0),
-            // The share of a loss that the scenario has sized says only how long the scenario was.
+            // If the scenario's timing decided the size of the loss, its share would only measure
+            // the scenario's length.
             lost_share: ratio(&losses, 1.0).filter(|_| summary.loss_figure().is_none()),
             mean_downtime_ms: downtimes.and_then(|runs| ratio(&runs, f64::INFINITY)),
             situations: runs.iter().flat_map(|run| run.situations.clone()).collect(),
@@ -229,7 +230,8 @@ impl ConfigurationResult {
         summary.has(FailureKind::WritesStopped) || (is_open && summary.failover().is_none())
     }
 
-    /// Returns whether writes went on only to be lost until a fault ended. Its downtime then flatters it.
+    /// Returns whether writes were accepted but lost until a fault was healed. The short downtime
+    /// is then misleading.
     pub(crate) fn loses_instead_of_waiting(&self) -> bool {
         matches!(self.summary.figures.loss, Some(LossFigure::Open { .. })) && !self.has_stopped()
     }
@@ -351,7 +353,8 @@ impl<'a> ComparisonResult<'a> {
         }
     }
 
-    /// Returns whether the results of one configuration pass by themselves, unless they have a violation.
+    /// Returns whether the results of one configuration cover enough for a pass. Violations are not
+    /// considered.
     pub(crate) fn is_tested(&self, row: &[ConfigurationResult]) -> bool {
         conclude_row(row, self.manifest).valid == Validity::Valid
     }
@@ -360,8 +363,9 @@ impl<'a> ComparisonResult<'a> {
         self.rows.iter().flatten()
     }
 
-    /// Returns the columns of the incidents whose downtimes stand side by side. Of those that apply to every
-    /// configuration, they are the first and the one with the longest measured downtime.
+    /// Returns the columns of the incidents whose downtimes the overview shows. Among the incidents
+    /// that apply to every configuration, these are the first one and the one with the longest
+    /// measured downtime.
     pub(crate) fn downtime_columns(&self) -> Vec<usize> {
         let applies_to_all = |column: &usize| self.rows.iter().all(|row| row[*column].applies());
         let common = (0..self.comparison.incidents.len()).filter(applies_to_all);

@@ -116,8 +116,9 @@ impl Pass {
         })
     }
 
-    /// Returns whether every sample is above all those of `other`, and the median clearly so. A busy
-    /// moment can do that to one pass, but hardly to both.
+    /// Returns whether every sample is above all samples of `other`, and the median is higher by
+    /// more than `NOISE_SHARE_MIN`. A briefly busy machine can cause that in one pass, but hardly
+    /// in both.
     fn is_wholly_above(&self, other: &Self) -> bool {
         let ([lowest, _], [_, their_highest]) = (self.range, other.range);
         lowest > their_highest && self.median > other.median * (1.0 + NOISE_SHARE_MIN)

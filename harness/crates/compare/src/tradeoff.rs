@@ -72,7 +72,9 @@ impl<'a> Tradeoff<'a> {
         &self.configuration.label
     }
 
-    /// Returns whether none of its losses is open, and the system ended one that is open with one of `others`.
+    /// Returns whether this configuration bounds a loss that one of `others` does not. None of its
+    /// own losses may last until the heal, and in some incident the system must end its loss while
+    /// the other's lasts until the heal.
     pub(crate) fn limits_loss_of(self, others: &[Self]) -> bool {
         let is_open = |result: &ConfigurationResult| {
             matches!(result.summary.figures.loss, Some(LossFigure::Open { .. }))
@@ -139,7 +141,8 @@ impl<'a> Tradeoff<'a> {
         results.any(ConfigurationResult::had_nothing_in_flight)
     }
 
-    /// Returns whether the absence of loss means as much for it as for the others.
+    /// Returns whether a lack of loss is meaningful: every incident applied and was conclusive, no
+    /// safeguard is missing, and a mirror had records in flight.
     pub(crate) fn had_full_test(self) -> bool {
         self.is_tested
             && !self.missed_incident

@@ -43,7 +43,8 @@ pub fn check_writable(out: &Path) -> anyhow::Result<()> {
         .unwrap_or(Path::new("."))
         .join(format!(".plimsoll-{}", std::process::id()));
     fs::write(&probe, "").with_context(|| format!("--out {} is not writable", out.display()))?;
-    // Shards in containers share a volume and have the same process ID, so one may be first.
+    // Shards in containers can share a volume and a process ID, so another shard may have removed
+    // the file already.
     let _ = fs::remove_file(&probe);
     Ok(())
 }

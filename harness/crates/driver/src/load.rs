@@ -40,7 +40,7 @@ impl LoadMeter {
     }
 
     fn add(&mut self, stats: KernelStats, now: Instant) -> Option<Load> {
-        // One of them is this thread.
+        // Do not count the thread that takes the sample.
         self.runnable_threads
             .push(stats.procs_running?.saturating_sub(1));
         let (since, before) = self.start.get_or_insert_with(|| (now, stats.clone()));

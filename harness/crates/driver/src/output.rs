@@ -52,7 +52,8 @@ impl Medium {
         }
     }
 
-    /// Joins the lines of a table cell. One in Markdown cannot have several.
+    /// Joins the lines of a table cell. A Markdown cell cannot have line breaks, so it gets
+    /// semicolons.
     pub fn cell_lines(self, lines: impl IntoIterator<Item = String>) -> String {
         join(lines, if self == Self::Markdown { "; " } else { "\n" })
     }

@@ -76,7 +76,8 @@ where
         activity: Activity::start(M::COMMAND),
     };
     queue.show_status(&plan.missing(&queue.records));
-    // Their turn would come only when the machine has room, which they do not need.
+    // Log the refused runs now. They need no cluster, so they should not wait until the machine has
+    // room for one.
     if queue.room.is_some() {
         queue.log_refused_runs()?;
     }
@@ -177,7 +178,8 @@ where
             let Some((first, others)) = missing.split_first() else {
                 break;
             };
-            // The worker that ends last finds the machine idle.
+            // Wait until no other run is in progress. The last worker to finish then claims this
+            // run.
             if self.plan.runs_alone(first) && !self.claimed.is_empty() {
                 break;
             }
@@ -224,8 +226,9 @@ where
         Ok(())
     }
 
-    /// A series cannot stop at a deadline. Otherwise, each worker gets an equal share of the runs that
-    /// may be parallel, and one worker then gets all the others.
+    /// Returns the most runs that may share one cluster. With a deadline that is 1, because a
+    /// series cannot be stopped between its runs. Otherwise the parallel runs are divided evenly
+    /// among the workers. Once only runs that must be alone remain, one worker takes them all.
     fn series_length_max(&self, missing: &[P::Key]) -> usize {
         if self.pace.deadline.is_some() {
             return 1;
@@ -278,7 +281,8 @@ where
             key,
             wall_ms,
         };
-        // Resuming retries the others, since the user may have installed what they lacked.
+        // Store only runs with a verdict. `--resume` retries the others, since the user may have
+        // installed what they lacked.
         if record.finished().is_some() {
             self.dir.append(std::slice::from_ref(&record))?;
         }

@@ -54,15 +54,17 @@ impl<K> RunRecord<K> {
 
 /// Returns what the log keeps of `run`, as an audit or a comparison reads it.
 pub fn for_log(mut run: FinishedRun) -> FinishedRun {
-    // They can be large, and the run's directory has them.
+    // The verdict and the examples can be large, and the run's directory has them.
     (run.verdict, run.examples) = Default::default();
     // The campaign's directory may move. A record has a relative path instead.
     run.dir.clear();
-    // The latency during an incident says how long the incident was.
+    // Latency during an incident mostly reflects the length of the fault, so keep that of the
+    // healthy cluster.
     if run.has_scenario && run.unacknowledged.is_none() {
         run.summary.totals.latency_ms = run.scenario.healthy_latency_ms;
     }
-    // The records could not be read, so the run is inconclusive about loss. Its outage is certain.
+    // The cluster did not recover, so the final read could not check for loss. The outage is
+    // certain, so report that.
     if run.scenario.fatal_exit.is_some() {
         run.result = Outcome::Permitted(Effect::Outage);
         run.figures.write_downtime = Some(DowntimeFigure::UNTIL_HEALED);

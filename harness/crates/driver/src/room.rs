@@ -15,7 +15,7 @@ const IDLE_CORES_MIN: f64 = 0.6;
 /// The time after which the start of a cluster shows in the load.
 const START_DELAY: Duration = Duration::from_secs(6);
 
-/// What the machine has left.
+/// Tracks whether the machine has enough idle CPU time and memory for another cluster.
 pub(super) struct Room {
     cluster_memory_bytes: u64,
     meter: LoadMeter,
@@ -37,7 +37,8 @@ impl Room {
         *self = Self::new(self.cluster_memory_bytes);
     }
 
-    /// Returns whether a further cluster fits. It measures between calls, so it must be called again and again.
+    /// Returns whether another cluster fits. The load is sampled on each call, so the caller must
+    /// poll.
     pub(super) fn is_free(&mut self) -> bool {
         if self.last_start.elapsed() < START_DELAY {
             return false;

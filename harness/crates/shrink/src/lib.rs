@@ -219,7 +219,7 @@ fn events(oracle: &Oracle<'_>, case: &Case) -> anyhow::Result<String> {
     let spec = oracle.resolve(case)??;
     let run = Simulation::new(&spec, &oracle.system, case.seed)?
         .run_log(Observer::until(&AtomicBool::new(false)));
-    // The scenario is worth saving even without them.
+    // Ignore a failed simulation, because the scenario is worth saving even without the events.
     Ok(run.map_or(String::new(), |(history, verdict)| {
         event_sequence(&history, &verdict, oracle.target.anomaly)
     }))

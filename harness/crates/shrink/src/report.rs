@@ -118,7 +118,8 @@ impl Reduction<'_> {
         self.print_document(headline, String::new());
     }
 
-    /// A violation that did not recur is not disproved.
+    /// Returns the result to report if the final run lacked the anomaly. A violation that did not
+    /// recur is not disproved, so a pass becomes inconclusive.
     fn outcome_without_anomaly(&self, outcome: Outcome) -> Outcome {
         let is_valid = matches!(outcome, Outcome::Passed | Outcome::Permitted(_));
         if is_valid && self.target.is_violation {

@@ -11,7 +11,8 @@ use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, St
 
 /// More fault groups than this are removed in batches before they are tried one by one.
 const FEW_GROUPS: usize = 8;
-/// The same for the steps that start no fault.
+/// More steps than this that start no fault are removed in batches before they are tried one by
+/// one.
 const FEW_STEPS: usize = 8;
 
 /// Returns whether a scenario with these steps reproduces the anomaly.
@@ -191,8 +192,8 @@ pub fn without_faults(steps: &[Step]) -> Vec<Step> {
     retain(steps, |index| !involves_fault(&steps[index]))
 }
 
-/// Returns a scenario without faults as it would be written: with nothing to heal, and without a pause or a wait
-/// that repeats one since the last step that did something.
+/// Tidies a scenario whose faults were removed. It drops the heals, and each sleep or wait that
+/// repeats an earlier one with no active step in between.
 pub fn without_idle_steps(faultless: &[Step]) -> Vec<Step> {
     let mut kept: Vec<Step> = Vec::new();
     for step in faultless {

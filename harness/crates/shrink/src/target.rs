@@ -6,9 +6,11 @@ use plimsoll_console::text::join;
 
 pub struct Target {
     pub anomaly: Anomaly,
-    /// A violation must stay one: a smaller configuration may permit the same anomaly.
+    /// Whether the anomaly must remain a violation. A smaller configuration may permit the same
+    /// anomaly.
     pub is_violation: bool,
-    /// Nor may a bug shrink to a loss that only `--strict` forbids.
+    /// Whether it must remain a violation without `--strict`, so that a bug does not shrink to a
+    /// loss that only `--strict` forbids.
     is_violation_without_strict: bool,
 }
 

@@ -57,7 +57,8 @@ pub fn accept(path: &Path, names: &[String], accepted: Option<PathBuf>) -> anyho
     Ok(Exit::Valid)
 }
 
-/// Removes the findings that need no accepting, and those that only the user's word would justify.
+/// Removes the findings that are already known, and those that were neither repeated nor explained.
+/// It prints how to accept each of the latter by name.
 fn leave_out_doubtful(findings: &mut Vec<&FindingGroup>, soak: &Path) {
     findings.retain(|finding| !finding.is_known());
     for finding in findings.extract_if(.., |finding| !finding.is_established()) {

@@ -12,10 +12,11 @@ use plimsoll_driver::load::Load;
 
 /// With less idle time, a further run adds only delay.
 const IDLE_SHARE_MIN: f64 = 0.05;
-/// With no idle time and more threads for each core, requests are so late that timers expire without a fault.
+/// With no idle time and more runnable threads per core than this, requests are so late that timers
+/// expire without a fault.
 const THREADS_PER_CORE_MAX: f64 = 6.0;
-/// The periods of two seconds in a row after which the number of clusters changes. Starting a cluster takes
-/// fewer.
+/// The number of clusters changes only after this many consecutive two-second periods with, or
+/// without, overload. That is longer than the load spike of a cluster's start.
 const PERIODS_BEFORE_CHANGE: u32 = 15;
 
 /// The two kinds of work in a soak, which have separate limits.
@@ -55,7 +56,8 @@ impl Slots {
     }
 }
 
-/// Returns by how much a number of `jobs` changes at once. A large machine thus adapts as fast as a small one.
+/// Returns the size of one change to a limit of `jobs`. It is proportional, so that a large machine
+/// adapts as fast as a small one.
 fn step(jobs: usize) -> usize {
     jobs.div_ceil(4)
 }
@@ -75,7 +77,8 @@ impl Capacity {
     pub(crate) fn new(clusters: usize, tiny: usize) -> Self {
         Self {
             clusters: Slots::new(1, clusters, clusters.max(1)),
-            // One of them is left for the search while the others repeat and shrink findings.
+            // With at least three slots, one is left for the search while the other two repeat and
+            // shrink findings.
             tiny: Slots::new(3, (tiny / 4).max(3), tiny),
             is_overloaded: false,
             streak: 0,

@@ -108,7 +108,7 @@ pub struct RequestFaults {
     /// The number of faults that met a request, including those that select several APIs.
     pub met_count: u64,
     pub met: Vec<Combination>,
-    /// Those that were armed, but no request came that they could hit.
+    /// The combinations that were armed, but hit no request.
     pub missed: Vec<Combination>,
 }
 
@@ -168,8 +168,9 @@ fn is_awaited_fault(step: &Step) -> bool {
     matches!(step.action, Action::Inject { .. }) && !is_in_background
 }
 
-/// A fault that a scenario waits for meets a client at work. One in the background lies in wait for what
-/// else happens in its `round`: the start, the close, or the recovery from a cause.
+/// Returns the client phase in which `fault` hits. If its step waits for the hit, the client is in
+/// normal operation. A background fault hits during whatever else its `round` does: starting the
+/// clients, closing them, or, if the round `has_cause`, recovering from another fault.
 fn phase(fault: &RequestFault, round: &[Step], has_cause: bool) -> ClientPhase {
     if !fault.in_background {
         return ClientPhase::Work;

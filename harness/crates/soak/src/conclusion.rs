@@ -76,11 +76,11 @@ pub(crate) fn outcome(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) ->
     let results = ledger.total.results.keys().copied().filter(is_counted);
     match exit(valid, outcomes, ledger.missed_canary()) {
         Exit::MissedCanary => Outcome::CanaryMissed,
-        // A known finding must not name the result of a soak that failed because of another.
+        // Take the result only from the violations that fail the soak, and not from known findings.
         Exit::Violation => Outcome::conclude(valid, is_complete, ledger.worst_violation()),
-        // Every violation is known or unconfirmed, and the runs with the latter count as invalid.
+        // Runs with unconfirmed violations count as invalid, although they do not fail the soak.
         Exit::Valid if outcomes.invalid > 0 => Outcome::UnconfirmedFindings,
-        // A soak asks whether anything is new. Known bugs and what the settings permit are not.
+        // Only new violations fail a soak, so known bugs and permitted findings still give a pass.
         Exit::Valid => Outcome::Passed,
         _ => Outcome::conclude(valid, is_complete, results),
     }
@@ -143,7 +143,8 @@ fn untested_configuration(name: &str, ledger: &Ledger) -> NotTested {
     })
 }
 
-/// Long runs are also counted by themselves, because far more tiny runs would hide that they test nothing.
+/// Reports that too many runs were inconclusive. Long runs are also checked separately, because the
+/// far more numerous tiny runs would hide them in the total.
 fn mostly_inconclusive(ledger: &Ledger) -> Option<NotTested> {
     let last = ledger.inconclusive.back();
     let last_long = ledger.inconclusive.iter().rfind(|record| !record.is_tiny);
@@ -184,8 +185,8 @@ fn with_reason_of(run: Option<&SoakRun>, of_soak: impl FnOnce(String) -> Reason)
     not_tested
 }
 
-/// Reports the profiles without a run that the system has refused: either their own scenarios,
-/// or something that they need and another profile tried first.
+/// Reports the profiles that never ran because the system refused either their scenarios, or a
+/// feature that they need and that another profile tried first.
 fn refused_profiles(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTested> {
     let mut names = Vec::new();
     let mut reasons = Vec::new();

@@ -91,7 +91,8 @@ impl Evidence {
     }
 }
 
-/// Returns a loss that the settings permit. Only one by a storage fault makes a finding, so it is preferred.
+/// Returns a loss that the settings permit. A loss caused by a storage fault is preferred, because
+/// only that kind becomes a finding.
 fn permitted_loss(verdict: &StoredVerdict) -> Option<&Finding> {
     let findings = verdict.findings.iter();
     findings
@@ -178,12 +179,14 @@ pub struct Triage {
     /// A seed with which it hit.
     pub seed: u64,
     pub original_steps: usize,
-    /// Its conclusive runs after the one that made the finding, and those that hit.
+    /// The conclusive runs of `steps`, apart from the run that first showed the finding. `hits`
+    /// counts those in which it recurred.
     pub runs: u64,
     pub hits: u64,
-    /// The one of them with the fewest classes of fault.
+    /// The hit whose run had the fewest classes of fault.
     pub hit: Option<Hit>,
-    /// The first of those runs, which ended with the hit for which these steps were adopted.
+    /// How many of `runs` were made while shrinking chose these steps. The last of them always hit,
+    /// so the hit rate leaves them out.
     pub selection_runs: u64,
     /// Empty unless a client library may be at fault.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -158,12 +158,12 @@ pub(crate) struct Ledger {
     pub configurations: Vec<ConfigurationTally>,
     /// The sum of `configurations`.
     pub total: ConfigurationTally,
-    /// Those of its runs that are not tiny.
+    /// The outcomes of the runs that are not tiny.
     pub long_runs: Outcomes,
     pub canaries: Vec<CanaryTally>,
     pub violations: VecDeque<SoakRun>,
     pub violations_count: u64,
-    /// Those of them that would have had no violation without `--strict`.
+    /// How many of `violations_count` would have had no violation without `--strict`.
     pub strict_violations_count: u64,
     /// The losses of the runs without a violation.
     pub permitted_losses: LossTally,
@@ -175,7 +175,7 @@ pub(crate) struct Ledger {
     pub overloaded_runs: u64,
     /// The names and versions of the systems that the runs tested.
     pub systems: BTreeSet<String>,
-    /// The same for their client libraries.
+    /// The names and versions of the client libraries that the runs tested.
     pub libraries: BTreeSet<String>,
     pub soak_rss_kib: Series,
     pub run_rss_kib: Series,

@@ -116,7 +116,9 @@ impl SoakOptions {
         }
     }
 
-    /// The generated scenarios of an application would share its sink, and a compose cluster may be of any size.
+    /// Returns the default number of parallel runs. Generated scenarios run one at a time for an
+    /// application, whose runs would share its sink, and for a compose cluster, which may be of any
+    /// size.
     fn default_jobs(&self) -> usize {
         let source = self.source();
         let test = self.test.options();
@@ -169,7 +171,7 @@ pub struct SoakManifest {
     pub(crate) header: Header,
     /// The name of the suite.
     pub(crate) suite: String,
-    /// It has at most a title unless the source is a suite.
+    /// The suite's definition. Unless the source is a suite, it is empty except for a title.
     pub(crate) definition: Suite,
     pub(crate) source: Source,
     /// The profiles that apply to the system, if the scenarios are generated.

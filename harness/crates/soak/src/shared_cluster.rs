@@ -28,8 +28,9 @@ use super::runner::Runner;
 use super::soak_run::SoakRun;
 use plimsoll_driver::{ChildRun, entries, progress};
 
-/// The most runs on one cluster. Its start is then a negligible cost, and a cluster with other settings
-/// is worth more than a further run. This also bounds the old topics that a restart has to load.
+/// The most runs on one cluster. With this many, the time to start the cluster is negligible, and
+/// trying other settings is worth more than another run. The limit also bounds the old topics that
+/// a restart has to load.
 const RUNS_MAX: u64 = 4;
 
 /// Receives a job that has ended, and its line for the run log.
@@ -52,7 +53,8 @@ impl<'a> SharedCluster<'a> {
             return None;
         }
         let spec = spec(first, dir.path())?;
-        // The clusters of a profile get one run more each time, so that a short soak tries several.
+        // Allow more runs per cluster as the profile accumulates runs, so that a short soak still
+        // tries several clusters.
         let runs = state.runs(&first.name).min(RUNS_MAX);
         can_be_followed(&spec).then(|| Self {
             soak_dir: dir.path(),
@@ -105,7 +107,8 @@ pub(crate) fn execute<'a>(mut first: Job<'a>, runner: &Runner<'_>, report: Repor
     jobs.push_front(first);
     loop {
         let has_run = jobs.len() > 1 && run_together(&mut jobs, runner, report).is_ok();
-        // A run by itself also reports why it cannot start.
+        // If the shared cluster could not start, run the next job alone, which also reports the
+        // reason.
         if !has_run && let Some(job) = jobs.pop_front() {
             let record = job.execute(runner);
             report(job, record);

@@ -88,7 +88,8 @@ impl Signature {
     /// Returns its cause, if that names one defect and so identifies a bug by itself.
     pub(crate) fn specific_cause(&self) -> Option<CauseKind> {
         match self.cause {
-            // It is a stale seek whose ListOffsets request was seen too.
+            // A stale lookup is a stale seek whose ListOffsets request was also seen, so both are
+            // the same bug.
             Some(CauseKind::StaleLookup) => Some(CauseKind::StaleSeek),
             cause => cause.filter(|kind| kind.is_specific()),
         }
@@ -141,8 +142,9 @@ impl Signature {
         self.shares_specific_cause(other) || with_other_damage == *other
     }
 
-    /// Returns whether it is another anomaly of the bug that has the signature `bug`, if one run has both.
-    /// One bug of a cluster has many anomalies. Those of a library are separate bugs unless they share a cause.
+    /// Returns whether this signature belongs to the same bug as `bug`, given that one run has
+    /// both. One bug in a cluster often causes several anomalies. A library's anomalies are
+    /// separate bugs unless they share a cause.
     pub(crate) fn accompanies(&self, bug: &Self) -> bool {
         if self.specific_cause().is_some() || bug.specific_cause().is_some() {
             return self.shares_specific_cause(bug);
@@ -155,10 +157,11 @@ impl Signature {
         self.is_comparable(bug) && (bug.library.is_none() || shares_cause)
     }
 
-    /// Returns whether it is taken for a consequence of `other` in the same run.
+    /// Returns whether this signature counts as a consequence of `other` in the same run.
     ///
-    /// That holds if only `other` has a specific cause. A member that stops also leaves several partitions
-    /// behind, each after another last call, and the same one of these must stand for the rest in every run.
+    /// It does if only `other` has a specific cause. Also, a group member that stops leaves several
+    /// partitions unconsumed, possibly each with a different signature. The lowest signature then
+    /// represents the others, so that every run chooses the same one.
     fn follows_from(&self, other: &Self) -> bool {
         if self.specific_cause().is_some() || !self.is_comparable(other) {
             return false;

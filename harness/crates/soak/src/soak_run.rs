@@ -84,7 +84,7 @@ pub struct SoakRun {
     /// The name and version of the system. Empty if the run has no verdict.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub system: String,
-    /// The same for the client library, if the run had one.
+    /// The name and version of the client library, if the run had one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub library: Option<String>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]

@@ -83,7 +83,8 @@ pub(crate) struct SoakStrategy<'a> {
     dir: &'a SoakDir,
     order: RunOrder,
     installer: Installer,
-    /// It moves forward by the time of each installation.
+    /// The origin of the soak's clock. It is moved forward after each installation, so that
+    /// installing takes no budget.
     start: Instant,
     /// The running time before the soak was resumed.
     earlier_ms: u64,
@@ -341,7 +342,8 @@ impl<'a> SoakStrategy<'a> {
         let had_failed = self.ledger.has_failed();
         self.ledger.add(&record);
         self.report(&record)?;
-        // A soak that is resumed after it has failed first completes the triage of its findings.
+        // Stop only at a new failure. A soak that had failed before it was resumed first completes
+        // the triage of its findings.
         if !had_failed {
             self.stop_if_failed();
         }
@@ -466,7 +468,8 @@ fn time_lost(install_time: Duration, jobs: usize) -> Duration {
 /// last run missed the bug.
 fn should_keep(record: &SoakRun, canary: Option<&CanaryRun>) -> bool {
     match canary {
-        // One that had to be killed has a reason, and a history that nothing has checked.
+        // Keep a run that the budget cut short only if it had to be killed. It then has a `reason`,
+        // and an unchecked history.
         None if record.is_cut_short() => record.reason.is_some(),
         None => {
             let is_notable = record.has_new_violation() || record.is_inconclusive();
@@ -484,7 +487,8 @@ fn should_keep(record: &SoakRun, canary: Option<&CanaryRun>) -> bool {
     }
 }
 
-/// Returns whether `record` is one of the thousands of tiny runs that a broken setup can end in a night.
+/// Returns whether `record` is a tiny run that was not conclusive, after `INCONCLUSIVE_KEPT_MAX`
+/// such runs of any size. A broken setup can produce thousands of them in a night.
 fn is_surplus(record: &SoakRun, earlier: Outcomes) -> bool {
     record.is_tiny
         && record.evidence.is_none()

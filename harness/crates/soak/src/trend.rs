@@ -84,7 +84,8 @@ impl Night {
         findings.find(|finding| finding.identity.matches(&other.identity))
     }
 
-    /// A soak keeps these when it is resumed, and when its shards are merged again.
+    /// Returns whether this entry is that of the given soak. The start time and the seed stay the
+    /// same when a soak is resumed, and when its shards are merged again.
     fn is_same_soak(&self, started_utc: &str, seed: u64) -> bool {
         self.started_utc == started_utc && self.seed == seed
     }

@@ -9,8 +9,8 @@ use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 pub(crate) const LONG_OUTAGE: &str = "long-output-outage";
 /// The incident that sends an unreadable input.
 pub(crate) const MALFORMED_INPUT: &str = "malformed-input";
-/// The incidents that run only if they are named. That one takes minutes, and the right response to a
-/// malformed input depends on the application.
+/// The incidents that run only if the user names them. `long-output-outage` takes minutes, and the
+/// right response to `malformed-input` depends on the application.
 const OPTIONAL: [&str; 2] = [LONG_OUTAGE, MALFORMED_INPUT];
 
 /// What an incident acts on.
@@ -18,9 +18,10 @@ const OPTIONAL: [&str; 2] = [LONG_OUTAGE, MALFORMED_INPUT];
 enum Needs {
     Nothing,
     Commits,
-    /// An output topic, and progress that is not kept in commits.
+    /// An output topic, and an application that tracks its progress without committing offsets.
     OwnProgress,
-    /// The same progress, with an input topic and another kind of output.
+    /// An input topic, an output that is not a topic, and an application that does not commit
+    /// offsets.
     OwnOffsets,
     Members,
     /// A group that commits its offsets.
@@ -30,7 +31,8 @@ enum Needs {
     OutputTopic,
     /// An output topic, and a producer that waits for responses.
     Responses,
-    /// The same, and outputs that must keep their order.
+    /// An output topic, a producer that waits for responses, and outputs that must keep their
+    /// order.
     OrderedResponses,
     Dependency,
     /// The replication of what the application writes.

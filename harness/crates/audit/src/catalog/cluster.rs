@@ -45,8 +45,9 @@ pub const RECREATED_CONTAINERS: &str = "recreated-containers";
 /// What an audit of a single broker says about its figures.
 pub const ONE_BROKER: &str = "One broker has no failover, so writes stop whenever it is down.";
 
-/// Each name with its typical duration relative to the others, in execution order. Incidents that
-/// can share a cluster are adjacent, and those most likely to end a series come last in it.
+/// The name of each incident and its typical duration relative to the others, in execution order.
+/// Incidents that can share a cluster are adjacent. In each such group, those most likely to leave
+/// the cluster unusable come last.
 const CATALOG: [(&str, u32); 16] = [
     (BROKER_CRASH, 5),
     ("long-pause", 2),
@@ -134,7 +135,8 @@ pub(super) fn for_incident(
     if !faults.contains(&FaultKind::Power) {
         test = test.without(&[Key::TornWrites]);
     }
-    // Without its own placement, the incident would have no clients in the sites.
+    // `link-cut` needs clients in every site, so the user's client placement must not override the
+    // scenario's.
     if incident == LINK_CUT {
         test = test.without(&[Key::ClientPlacement]);
     }
@@ -166,7 +168,7 @@ pub(super) fn for_incident(
         FORCED_ELECTION | SITE_DESTROYED if !workload.explains_losses => {
             unsupported("only the log workload can check a forced election; use --workload log")
         }
-        // The scenario would add sites of its own, and so test another setup.
+        // The setup has no sites. The scenario would add its own, and so test a different setup.
         RACK_OUTAGE | LINK_CUT | SITE_DESTROYED if !may_have_sites => {
             not_applicable("it requires sites; add --set sites=N")
         }
@@ -179,7 +181,9 @@ pub(super) fn for_incident(
     Err(error)
 }
 
-/// Returns what is known of the cluster. The run itself checks a compose project's, once it has seen it.
+/// Returns the shape of the cluster from the `facts` of an earlier run, or else from the `options`.
+/// A compose cluster is assumed to have a dedicated controller until it is discovered, and the run
+/// then checks it again.
 fn shape(options: &Options, facts: Option<&ClusterFacts>) -> ClusterShape {
     match facts {
         Some(facts) => ClusterShape {

@@ -15,7 +15,8 @@ pub(crate) const OWN_INCIDENTS: [&str; 4] = [
     "topic-recreated",
     "group-failover",
 ];
-/// Their typical duration, relative to those that a mirror shares with a stretch cluster.
+/// The typical duration of each of `OWN_INCIDENTS`, on the same scale as the incidents of a
+/// cluster.
 pub(crate) const WEIGHT: u32 = 6;
 
 /// Returns the incidents that the mirror in `options` can be tested with, in execution order.

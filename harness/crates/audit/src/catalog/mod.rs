@@ -64,7 +64,8 @@ const MIRROR: Catalog = Catalog {
     default_incidents: mirror::default_incidents,
     test_options: |setup, incident, _| mirror::for_incident(setup, incident),
     any_incident: LINK_CUT,
-    // Every mirror loses a tail with its primary, so only the user can say how much is too much.
+    // Every mirror loses the records that it has not copied yet when its primary is destroyed, so
+    // there is no default limit.
     max_lost: u64::MAX,
     tests_settings: false,
     tests_application: false,

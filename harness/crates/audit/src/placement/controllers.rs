@@ -12,14 +12,16 @@ pub(crate) fn are_spread(nodes: &[SiteNode]) -> bool {
     critical_sites(nodes).is_empty()
 }
 
-/// Returns whether the controllers stop writes when a site is lost, or else cut off.
+/// Returns whether the controllers lose their quorum when some site is lost, or if `is_cut`, when
+/// it is cut off.
 pub(crate) fn can_lose_quorum(nodes: &[SiteNode], is_cut: bool) -> bool {
     // One side of a cut between two sites keeps the quorum, unless each has half.
     let keeps_quorum = is_cut && site_names(nodes).len() == 2 && critical_sites(nodes).len() == 1;
     !are_spread(nodes) && !keeps_quorum
 }
 
-/// Returns the recommendation for a cluster whose quorum outlives none of the sites that have brokers.
+/// Returns a recommendation if losing any one site that has brokers would also lose the controller
+/// quorum.
 pub(crate) fn recommendation_if_no_site_can_be_lost(nodes: &[SiteNode]) -> Option<String> {
     let critical = critical_sites(nodes);
     let mut brokers = nodes.iter().filter(|node| node.is_broker);

@@ -49,8 +49,9 @@ impl Replicas {
         self.outside(self.factor) < self.min_insync
     }
 
-    /// Returns the changes with which no site acknowledges alone. Writes continue without a site if the
-    /// brokers allow that, and in any case without one broker.
+    /// Returns the changes after which no single site can acknowledge a record. Writes then survive
+    /// the loss of a site if there are enough brokers for that, and otherwise at least the loss of
+    /// one broker.
     pub(crate) fn against_loss(&self) -> Option<Vec<Change>> {
         let factors = || self.factor..=self.brokers();
         let (factor, minimum) =

@@ -47,7 +47,8 @@ impl UntestedSite {
             .down_sites
             .iter()
             .map(|lost| (&lost.site, lost.writes));
-        // A cut needs writes on only one side, so the other sites need not take any.
+        // During a cut, writes need to resume on only one side. The side of the other sites
+        // therefore counts only if its writes resumed.
         let cut = sites
             .sides
             .iter()

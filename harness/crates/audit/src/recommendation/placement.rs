@@ -28,8 +28,8 @@ pub(crate) struct Placement<'a> {
 }
 
 impl<'a> Placement<'a> {
-    /// Returns `None` unless the placement explains the failure in `summary`. `has_site_stall` says that
-    /// clients were awaited in vain during a fault on a site.
+    /// Returns `None` unless the placement explains the failure in `summary`. `has_site_stall` says
+    /// that a wait for the clients timed out during a fault on a site.
     pub(crate) fn new(
         facts: &ClusterFacts,
         sites: &'a SiteFacts,

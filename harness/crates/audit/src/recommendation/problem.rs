@@ -21,8 +21,9 @@ const SESSION_MS_MIN: u64 = 3000;
 /// A healthy broker can take most of a second under load.
 const CLIENT_TIMER_MS_MIN: u64 = 1000;
 
-/// Returns changes to the user's broker settings with which a new topic, a group or a transaction
-/// would not outlive one broker. The incidents miss these unless they use the affected topic.
+/// Returns changes that fix the user's weak broker settings, with which a new topic, a group or a
+/// transaction would not survive the loss of one broker. An incident finds such a setting only if
+/// it uses the affected topic.
 pub(crate) fn weak_settings(facts: &ClusterFacts, options: &Options) -> Vec<Change> {
     if facts.brokers < REPLICAS {
         return Vec::new();
@@ -61,13 +62,13 @@ pub(crate) struct Problem<'a> {
     pub sites: Option<&'a SiteFacts>,
     pub options: &'a Options,
     pub thresholds: &'a Thresholds,
-    /// Whether a run waited in vain during a fault on a site.
+    /// Whether a wait for the clients timed out during a fault on a site.
     pub has_site_stall: bool,
 }
 
 impl Problem<'_> {
-    /// Returns the changes of each rerun. One adds the next change to those before it, or all changes
-    /// of a set in which none helps alone.
+    /// Returns the changes to try in each rerun. Each attempt adds the next change to those of the
+    /// attempt before. Changes that help only together are added in one step.
     pub(crate) fn attempts(&self) -> Vec<Vec<Change>> {
         let changes = self.changes();
         let together = if self.incident == POWER_OUTAGE && self.summary.has(FailureKind::Loss) {
@@ -242,8 +243,9 @@ impl Problem<'_> {
             .then_some(Change::OffsetsReplicationFactor(count))
     }
 
-    /// Returns the timers that the downtime waits for. A client finds the new leader at its first timeout or
-    /// refresh after the failover, so those get a part of the limit too.
+    /// Returns changes that shorten the timers which determine the downtime. A client finds the new
+    /// leader only at its first timeout or metadata refresh after the failover, so client timers
+    /// get a quarter of the limit.
     fn shorter_timers(&self) -> Vec<Change> {
         let Some(limit_ms) = self.thresholds.max_downtime_ms else {
             return Vec::new();
@@ -254,7 +256,8 @@ impl Problem<'_> {
             .write_downtime_ms()
             .max(self.summary.read_downtime_ms());
         let waits_for_timeout = self.facts.request_timeout_ms.is_some_and(|timeout_ms| {
-            // An outage is measured from the request before the one that times out, or the one after.
+            // Allow a margin of 10%, because the measured outage can begin one request before or
+            // after the one that times out.
             client_ms < timeout_ms && longest_ms >= Some(timeout_ms - timeout_ms / 10)
         });
         let waits_for_refresh = match self.summary.figures.read_downtime {

@@ -240,7 +240,8 @@ impl Report<'_> {
         }
     }
 
-    /// Names the incidents that no change fixes. If the line `has_room`, it gives the first one's text.
+    /// Points to the recommendations that are only text, for incidents that no change fixes. If the
+    /// line `has_room`, it quotes the first of them instead of naming the incidents.
     fn fix_in_words(&self, has_room: bool) -> String {
         let (names, _) = self.recommended(|fix| fix.text.is_some());
         let mut incidents = self.incidents_to_fix();

@@ -49,7 +49,8 @@ impl Report<'_> {
         name(&self.manifest.overrides)
     }
 
-    /// Describes each finding. One whose fix opens the headline's `main_fix` does not repeat it.
+    /// Describes each finding. A finding's fix is omitted if the headline's `main_fix` already
+    /// starts with it.
     pub(super) fn findings(&self, main_fix: &str, medium: Medium) -> Vec<Block> {
         let findings = self.result.findings.iter().zip(1..);
         let blocks =
@@ -237,7 +238,8 @@ pub(super) fn occurrence(finding: &ApplicationBug) -> String {
 
 fn describe(finding: &ApplicationBug) -> String {
     let example = &finding.example;
-    // The message of a loss is about a range of inputs, which need not have the one whose life is shown.
+    // The message of a loss covers a range of inputs, which may not include the input that
+    // `example.life` traces.
     let is_told_by_life = example.anomaly == Anomaly::LostInput
         && example.life.is_some()
         && !finding.needs_no_fault();

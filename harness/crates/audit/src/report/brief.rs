@@ -17,7 +17,8 @@ use crate::thresholds::FailureKind;
 impl Report<'_> {
     pub(crate) fn brief(&self) -> Brief {
         let headline = self.headline();
-        // The table already says what such an incident loses, and the fix names the setting.
+        // A permitted loss needs no further explanation: the table shows what is lost, and the fix
+        // names the setting.
         let is_plain = headline.outcome == Some(Outcome::Permitted(Effect::Loss))
             && self.result.findings.is_empty();
         let mut remarks = self.finding_titles();
@@ -121,7 +122,8 @@ fn is_notable(incident: &IncidentResult) -> bool {
         )
 }
 
-/// Returns the row of `incidents`, which have lost the same. Several are counted with `noun`.
+/// Returns one row for `incidents`, which all have the same loss. A row for several incidents is
+/// labeled with their count and `noun`.
 fn cells(incidents: &[&IncidentResult], noun: &str) -> Vec<Cell> {
     let Some(first) = incidents.first() else {
         return Vec::new();

@@ -105,7 +105,8 @@ fn write_downtime_rise(incident: &IncidentResult) -> Option<String> {
     )
 }
 
-/// Does the same for reads, unless the rise for writes already names `incident`.
+/// Names `incident` with its read downtimes, if its verified fix stops reads for longer and
+/// `write_downtime_rise` does not report it already.
 fn read_downtime_rise(incident: &IncidentResult) -> Option<String> {
     if write_downtime_rise(incident).is_some() || incident.summary.has_stopped() {
         return None;
@@ -116,7 +117,8 @@ fn read_downtime_rise(incident: &IncidentResult) -> Option<String> {
 }
 
 fn rise(name: &str, before_ms: u64, after_ms: u64) -> Option<String> {
-    // An incident is not repeated to learn its noise, so each side gets the least that the rule assumes.
+    // These downtimes are not measured repeatedly, so treat each as a range of width zero.
+    // `exceeds_noise` then applies only its minimum margin.
     let [before, after] = [before_ms, after_ms].map(|ms| [ms as f64; 2]);
     if !exceeds_noise(before, after, RUNS_MIN) {
         return None;
@@ -125,7 +127,8 @@ fn rise(name: &str, before_ms: u64, after_ms: u64) -> Option<String> {
     Some(format!("{name} (from {from} to {to})"))
 }
 
-/// Returns whether `larger` has further changes than `fix`, and its sentence names the same costs.
+/// Returns whether `larger` has all the changes of `fix` and more, and has every cost that `fix`
+/// has.
 fn covers(larger: &Recommendation, fix: &Recommendation) -> bool {
     let (Some(own), Some(others)) = (&fix.costs, &larger.costs) else {
         return false;

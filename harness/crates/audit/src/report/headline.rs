@@ -162,7 +162,8 @@ impl Report<'_> {
                     format!(", and the audit accepts {accepted} of them"),
                 )
             };
-            // The downtime of the incidents that fail the audit already explains its result.
+            // If the audit fails because of downtime, do not also count the outages that it
+            // accepts.
             if accepted == number
                 && worst.effect() == Some(Effect::Outage)
                 && self.fails_by_downtime()
@@ -179,8 +180,10 @@ impl Report<'_> {
         sentences
     }
 
-    /// Returns the result under which the headline counts an incident. One that takes every broker down
-    /// passes although writes stop until it is healed. The table shows that, so a count of outages includes it.
+    /// Returns the result under which the headline counts an incident. An incident that takes every
+    /// broker down passes, although the table shows a downtime that lasts until the heal. If the
+    /// headline counts other outages, it counts this incident among them, so that it agrees with
+    /// the table.
     fn counted_as(&self, summary: &IncidentSummary) -> Outcome {
         let downtimes = [
             summary.figures.write_downtime,
@@ -229,7 +232,8 @@ impl Report<'_> {
         }
     }
 
-    /// Says how much was not tested. Unless the sentence `is_first`, it refers to the one before.
+    /// Says how many incidents were not tested. Unless the sentence `is_first` in the headline, it
+    /// says "other incidents".
     fn untested_count(&self, is_first: bool) -> String {
         let result = self.result;
         let applicable = result.incidents.len() - self.inapplicable_count();
@@ -285,7 +289,8 @@ impl Report<'_> {
         join(sentences, " ")
     }
 
-    /// Keeps the records that the harness deletes from reading as a mirror's fault.
+    /// Names the incidents in which the harness deleted records on purpose, so that nobody blames
+    /// the mirror.
     fn deliberate_gaps(&self) -> String {
         let mut names = Vec::new();
         for incident in &self.result.incidents {

@@ -96,7 +96,8 @@ impl Report<'_> {
         notes.into_iter().map(Item::from).collect()
     }
 
-    /// Keeps the recommendations from reading as complete if the incident for this setting was skipped.
+    /// Warns that `min.insync.replicas=1` was not tested because `forced-election` was skipped. The
+    /// recommendations would otherwise look complete.
     fn untested_minimum(&self) -> Option<String> {
         let facts = &self.result.setup.as_ref()?.facts;
         let has_isr = self.names_kafka_settings && self.options.mode.properties.has_isr;

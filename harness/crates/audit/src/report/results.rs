@@ -96,7 +96,8 @@ impl Report<'_> {
         join([columns.to_owned(), self.evidence_note(medium)], " ")
     }
 
-    /// Says what bounds the open figures of the table in production.
+    /// For each loss or read downtime that lasted until the harness healed the fault, names the
+    /// client setting that would end it in production.
     pub(super) fn bounds(&self) -> Vec<Item> {
         let mut bounds = Vec::new();
         for IncidentResult { name, summary, .. } in &self.result.incidents {
@@ -180,7 +181,7 @@ impl Report<'_> {
                 document::Status::Invalid,
                 incident.regression.as_ref()?.message.clone(),
             ),
-            // The findings have said why.
+            // The report's findings already explain this failure.
             Some(Validity::Invalid) if self.is_explained(incident) => return None,
             Some(Validity::Invalid) => match summary.result {
                 Outcome::Permitted(_) => (document::Status::Permitted, summary.reasons()),

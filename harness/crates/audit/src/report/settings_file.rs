@@ -84,7 +84,7 @@ pub(super) fn properties(
         let (_, value) = change.property();
         Some(format!("{}={value}\n", change.broker_name()?))
     }));
-    // The replication factor of the topic and the brokers' default are one setting here.
+    // Changes to the topic's replication factor and to the brokers' default produce the same line.
     lines.sort();
     lines.dedup();
     let comment = |line: &str| format!("# {}\n", line.trim_start_matches("# "));

@@ -81,7 +81,8 @@ impl Report<'_> {
     }
 }
 
-/// Keeps the survival of a small site's loss from reading as that of any site's.
+/// Names the sites that `site-destroyed` spared because the controller quorum needs them. A pass
+/// would otherwise suggest that the cluster survives the loss of any site.
 fn spared_sites_note(map: &SiteMap, destruction: &IncidentSummary) -> String {
     let sentences = spared_sites(map, &destruction.sites).into_iter().map(|site| {
         format!(

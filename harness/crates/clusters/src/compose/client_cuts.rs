@@ -65,7 +65,8 @@ impl ClientLink {
     /// Waits until the link is up. If `client` gives up first, the broker never sees its connection.
     pub(crate) async fn admit(&self, client: &TcpStream) -> io::Result<()> {
         while self.is_cut() {
-            // A socket is always writable here, so this does not wait for a request.
+            // Also waiting for writability makes `ready` return at once, even if the client has
+            // sent nothing.
             let state = client
                 .ready(Interest::READABLE | Interest::WRITABLE)
                 .await?;

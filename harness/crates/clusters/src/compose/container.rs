@@ -165,7 +165,8 @@ impl Container {
         self.docker(&["rm", "--force", "--volumes"])?;
         let id = project.create_again(self.initial.service())?;
         let volatile = Vec::from_iter(self.dirs().iter().filter(|dir| !dir.is_persistent));
-        // Our own volume must not save data that the compose file would lose.
+        // With storage faults, the data is on plimsoll's own volume. Wipe what the compose file
+        // would not have kept.
         for disk in volatile.iter().filter_map(|dir| dir.disk.as_ref()) {
             disk.wipe(&[])?;
         }
@@ -193,7 +194,7 @@ impl Container {
         if !self.supervisor.is_expected_up() || self.is_running()? {
             return Ok(());
         }
-        // The user's cluster has not been restarted yet, so an exit is not a failed start.
+        // Retry only a node that the harness has restarted. Any other exit is not a failed start.
         let is_restart = self.supervisor.incarnation() > 1;
         let log = self.recent_log();
         let window = if is_restart && !zookeeper::is_hopeless(&log) {
@@ -206,7 +207,7 @@ impl Container {
             Reaction::Restart => self.start(),
             Reaction::StayDown => {
                 lock(&self.state).attachment = None;
-                // Otherwise its restart policy would bring it back.
+                // Stop the container, or else its restart policy would start it again.
                 self.docker(&["stop", "-t", "0"])
             }
             Reaction::Fail => Err(io::Error::other(format!(
@@ -234,7 +235,7 @@ impl Container {
         }
         lock(&self.state).started_at = inspected.started_at;
         lock(&self.state).attachment.clone_from(&attachment);
-        // If it has exited again already, the watcher deals with that.
+        // If the container has already exited again, the watcher handles that.
         let Some(attachment) = attachment else {
             return Ok(());
         };
@@ -326,7 +327,8 @@ impl Target for Container {
         current.unwrap_or(Ipv4Addr::UNSPECIFIED)
     }
 
-    /// Only the helper container can enter it.
+    /// Returns `None`, because only the helper container can enter the container's network
+    /// namespace.
     fn netns(&self) -> Option<Netns> {
         None
     }

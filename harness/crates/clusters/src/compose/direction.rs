@@ -39,7 +39,8 @@ impl Direction {
     /// Returns the direction once it is certain. `has_copy` says for each cluster whether a probe has
     /// arrived there, and `waited` is the time since the first did.
     fn decide(has_copy: [bool; 2], waited: Duration, is_first_labeled: bool) -> Option<Self> {
-        // The user has said that the forward direction exists, so it gets all the time to appear.
+        // The label says that the first cluster is the primary, so wait as long as possible for a
+        // copy in that direction.
         let forward_delay_max = if is_first_labeled {
             IDLE_MAX
         } else {
@@ -61,7 +62,7 @@ struct Side<'a> {
     topic: ProbeTopic<'a>,
     /// Its topics before the first probe.
     initial_topics: BTreeSet<String>,
-    /// Those that have appeared since, except that of the probes.
+    /// The topics that have appeared since the first probe, except the probe topic itself.
     new_topics: BTreeSet<String>,
     /// The topic in which a probe of the other cluster has arrived.
     copy: Option<String>,

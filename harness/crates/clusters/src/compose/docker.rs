@@ -118,7 +118,8 @@ pub(crate) fn save_log(id: &str, path: &Path) -> anyhow::Result<()> {
     let _log = BoundedLog::capture(command.stdin(Stdio::null()), path)?;
     // Some logging drivers cannot be read. The file then holds Docker's explanation.
     let status = command.status();
-    // The command holds the pipe open.
+    // `command` holds the write end of the log's pipe, so the log cannot finish until it is
+    // dropped.
     drop(command);
     status.map(drop).context("running docker")
 }

@@ -44,7 +44,8 @@ impl InstanceProcess for ContainerInstance {
 
     fn freeze(&mut self) -> io::Result<Option<String>> {
         match self.0.freeze() {
-            // The pause then finds no process and is skipped.
+            // The container has exited. Report that there is no process, so that the pause is
+            // skipped.
             Err(_) if !self.0.is_running()? => Ok(None),
             result => result,
         }

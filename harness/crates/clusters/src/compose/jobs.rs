@@ -13,7 +13,8 @@ use super::project::DisposableProject;
 
 /// Each call of one of Kafka's tools takes seconds, and jobs often sleep for a minute first.
 const TIMEOUT: Duration = Duration::from_secs(300);
-/// A script has only its shell for a moment between two commands.
+/// How long a job must look idle to count as done. A script also looks idle for a moment between
+/// two commands.
 const IDLE_MIN: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A longer sleep only keeps the container up.
@@ -33,14 +34,15 @@ const WAITING_PROGRAMS: [&str; 10] = [
 ];
 /// The ends of the names of Java classes that run until they are stopped.
 const SERVER_CLASSES: [&str; 3] = ["kafka.Kafka", "QuorumPeerMain", "MirrorMaker"];
-/// Those that either handle a few records, or run until they are stopped.
+/// The Java classes of clients that may either handle a few records and exit, or run until they are
+/// stopped.
 const CLIENT_CLASSES: [&str; 4] = [
     "ConsoleConsumer",
     "ConsoleProducer",
     "ProducerPerformance",
     "VerifiableProducer",
 ];
-/// One of those that has run for this long is taken to be endless.
+/// A job that has run one of `CLIENT_CLASSES` for this long is assumed never to exit.
 const CLIENT_TIME_MAX: Duration = Duration::from_secs(20);
 
 /// What a job is doing, from the least to the most.
@@ -79,7 +81,8 @@ pub(super) fn run(
         let script = project.plan.script(container.service());
         let loop_sleep = endless_sleep(&script);
         problems.extend(await_job(&container.id, loop_sleep, helper, interrupt)?);
-        // Whatever it still does would disturb the test, or be taken for a node that is starting.
+        // Stop the job's container. It could disturb the test, or be mistaken for a node that is
+        // starting.
         if late.contains(&container.service()) {
             docker(&["stop", "-t", "0", &container.id])?;
         }
@@ -87,8 +90,9 @@ pub(super) fn run(
     Ok(problems)
 }
 
-/// Returns a sentence if the job in the container `id` fails or does not end. A sleep with the argument
-/// `loop_sleep` shows that it has been through an endless loop.
+/// Waits for the job in the container `id`, and returns a sentence if it fails or does not end. A
+/// `sleep` with the argument `loop_sleep` shows that the job has completed one pass of an endless
+/// loop.
 fn await_job(
     id: &str,
     loop_sleep: Option<&str>,
@@ -133,11 +137,12 @@ fn work_of(
     loop_sleep: Option<&str>,
     helper: &Helper,
 ) -> anyhow::Result<Work> {
-    // Its restart policy is about to start it again.
+    // The container has no process at the moment, but its restart policy is about to start it
+    // again.
     let Some(pid) = container.pid else {
         return Ok(Work::Busy);
     };
-    // Its health check may be what creates the topics.
+    // The container's health check may be what creates the topics.
     if container.health.as_deref() == Some("starting") {
         return Ok(Work::Busy);
     }

@@ -11,7 +11,8 @@ const NOT_LOG_LINES: [&str; 4] = ["SLF4J", "log4j:", "WARNING: ", "Picked up "];
 const WARNINGS_MAX: usize = 200;
 const REPEATS_MAX: usize = 10;
 
-/// Summarizes `log`. `control` is the log of an earlier start, which met no gap.
+/// Summarizes the warnings about `topic` in `log`. `control` is the log of an earlier start without
+/// a gap in the topic, so a warning that also appears there counts as routine.
 pub(super) fn summarize(log: &str, control: &str, topic: &str) -> MirrorLog {
     let [log, control] = [log, control].map(console::strip_ansi_codes);
     let routine = BTreeSet::from_iter(warnings(&control, topic).map(|line| wording(line, topic)));

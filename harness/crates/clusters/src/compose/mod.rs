@@ -472,7 +472,7 @@ impl ClusterOptions<'_> {
     }
 }
 
-/// The containers of a run, before any has been looked into.
+/// The containers of a run, before their servers have been discovered.
 struct Started {
     names: Vec<String>,
     /// Present for a copy.

@@ -84,7 +84,8 @@ fn find_data_early(
     discovery.wait_for_data(&selection.nodes)
 }
 
-/// Waits for the cluster, and runs the jobs of a copy. Also returns the problems of those.
+/// Waits for the cluster, and runs the jobs of a copy. Also returns a sentence for each job that
+/// did not succeed.
 fn set_up(
     discovery: &Discovery<'_>,
     copy: Option<&DisposableProject>,

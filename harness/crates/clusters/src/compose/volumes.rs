@@ -74,7 +74,8 @@ impl VolatileData {
                 }
                 declared
             } else {
-                // The server has created its directory in this one, so it can write to it.
+                // Use the nearest ancestor that exists in the image. The server has created its
+                // data directory below it, so the server can write to it.
                 let parent = path.ancestors().find(|ancestor| is_in_image(ancestor));
                 parent.and_then(Path::to_str).unwrap_or(dir)
             };

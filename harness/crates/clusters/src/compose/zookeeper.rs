@@ -9,7 +9,7 @@ use super::discovery::Topology;
 use super::docker::{self, docker};
 use super::inspect::ContainerInfo;
 
-/// How long a broker is started again.
+/// For how long a broker that keeps exiting is restarted.
 pub(super) const RETRY_LIMIT: Duration = Duration::from_secs(90);
 /// How long a broker may take to end its session.
 const SHUTDOWN_SECONDS: &str = "15";
@@ -19,10 +19,12 @@ const TRANSIENT_ERRORS: [&str; 3] = [
     "ZooKeeperClientTimeoutException",
     "Timed out waiting for connection to Zookeeper",
 ];
-/// What it logs if ZooKeeper has lost the cluster's metadata, before Kafka 3.7 and since.
+/// What a broker logs if ZooKeeper has lost the cluster's metadata: the message before Kafka 3.7,
+/// and the one since.
 const PERMANENT_ERRORS: [&str; 2] = ["InconsistentClusterIdException", "Invalid cluster.id"];
 
-/// Returns whether `container` has exited for a reason that passes.
+/// Returns whether `container` has exited with a transient error, so that a later start may
+/// succeed.
 pub(super) fn may_start_later(container: &ContainerInfo) -> bool {
     let log = docker::recent_log(&container.id, &container.started_at);
     TRANSIENT_ERRORS.iter().any(|error| log.contains(error))

@@ -43,7 +43,8 @@ impl LiveCluster {
         let remote = command_config::connect(bootstrap, command_config)?;
         let first = remote.brokers().first().context("no broker is online")?;
         let ask = |broker, request| remote.ask(broker, &request, topic);
-        // The list of all topics omits one that may not be described. This request names the ACL.
+        // The list of all topics silently omits a topic that we may not describe. Asking for it by
+        // name gives an error that names the missing ACL.
         ask(first, Request::Metadata)?;
         let mut cluster = remote.describe()?;
         let all_partitions = cluster.topics.values().flatten();

@@ -38,7 +38,8 @@ const FAMILIES: &str = "\
     producer.id. replica. request.timeout. socket.request.max. transaction unclean.
     zookeeper.connection.timeout. zookeeper.session. default.replication.";
 
-/// Settings that name the nodes or size the cluster. The copy has its own, and that is no difference.
+/// Settings that name the nodes or size the cluster. The copy has its own values, which are not
+/// reported as differences.
 const OWN: &str = "\
     broker.id node.id broker.rack process.roles controller.quorum.voters zookeeper.connect
     controller.quorum.bootstrap.servers num.partitions inter.broker.protocol.version";

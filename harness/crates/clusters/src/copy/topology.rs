@@ -90,7 +90,8 @@ fn controllers(quorum: Quorum, nodes: usize, copy: &mut LocalCopy) {
                 copy.differs("controllers", reason);
             }
         }
-        // With a controller on every broker, the copy's quorum would outlive other failures.
+        // With a controller on every broker, the copy's quorum would tolerate a different number of
+        // failures than the original's.
         Quorum::OnBrokers(voters) => {
             controllers(Quorum::Separate(voters), nodes, copy);
             let reason =

@@ -140,7 +140,8 @@ impl Effective<'_> {
         let options = &self.options;
         let (min_insync, factor) = (options.min_insync(), options.replication_factor);
         if min_insync > factor && options.acks == Acks::All {
-            // No request tells whether a broker caps it, so the first write has to.
+            // No request reveals whether a broker caps the minimum at the replication factor. Only
+            // the first write does.
             say!(
                 "plimsoll: the cluster's {MIN_INSYNC}={min_insync} exceeds the replication factor {factor}. Kafka 3.7 and later cap it; if an older broker rejects every write, add --min-insync {factor}"
             );

@@ -39,7 +39,8 @@ pub struct Effective<'a> {
     pub elr: bool,
     /// The client library's `retries`, if it reports them. They are not passed back to it.
     pub library_retries: Option<u32>,
-    /// The same for `max.in.flight.requests.per.connection`.
+    /// The library's `max.in.flight.requests.per.connection`, if it reports it. It is not passed
+    /// back either.
     pub library_max_in_flight: Option<u32>,
     /// Whether the topic was created while reading the configuration.
     pub topic_created: bool,
@@ -78,7 +79,8 @@ impl<'a> Effective<'a> {
         elr: bool,
     ) -> anyhow::Result<Self> {
         let (options, notes) = cluster.restrict(spec)?;
-        // A step that asks for such a fault gets the reason in its response.
+        // If steps arrive during the run, a step that asks for an unsupported fault gets the reason
+        // in its response.
         if !spec.takes_steps() {
             notes.iter().for_each(|note| say!("plimsoll: {note}"));
         }

@@ -44,7 +44,8 @@ impl Effective<'_> {
                 option(Key::BrokerSessionTimeout, options.session_timeout.ms)
             }
             REPLICA_LAG => option(Key::ReplicaLagTimeMax, options.replica_lag_time_max.ms),
-            // Its other timers have its own defaults.
+            // The built-in broker's remaining timers have defaults of their own, so they are not
+            // compared with Kafka's.
             _ if options.system == SystemChoice::BUILTIN => None,
             _ if name.starts_with("group.") || name.starts_with("transaction.") => {
                 if options.workload.properties().has_group {

@@ -251,7 +251,8 @@ impl OwnTopic {
             }
             return;
         }
-        // A request without a response may have created it too.
+        // Try to delete the topic even if its creation was not confirmed, because only the response
+        // may have been lost.
         let deleted = remote.delete_topic(name);
         if !self.was_created {
             return;

@@ -134,7 +134,8 @@ fn adopt_project_topic(
     Ok(())
 }
 
-/// Refuses an incident that cannot happen to the discovered cluster, before it waits for that in vain.
+/// Refuses an incident that cannot happen to the discovered cluster. Its steps would otherwise wait
+/// for a state that never comes.
 fn check_layout(effective: &Effective<'_>) -> anyhow::Result<()> {
     let options = &effective.options;
     let shape = ClusterShape {

@@ -97,8 +97,8 @@ pub(super) fn read_all(admin: &mut Admin<'_>) -> Result<Vec<ProjectTopic>> {
 /// Returns the brokers' `default.replication.factor`, or -1 to let the controller choose (KIP-464).
 fn default_replication_factor(effective: &Effective<'_>, brokers: usize) -> i16 {
     let reported = values(&effective.brokers, "default.replication.factor").min();
-    // A dedicated controller may be the only node that has the setting. A cluster without feature
-    // levels may be too old for -1.
+    // A reported 1 may be wrong, because only a dedicated controller may have the setting. Trust it
+    // only on a cluster without feature levels, which may be too old to accept -1.
     let is_reliable = |factor: &i16| *factor > 1 || effective.features.is_empty();
     // The built-in broker lowers its default to the number of brokers.
     let fits = |factor: &i16| usize::try_from(*factor).is_ok_and(|factor| factor <= brokers);

@@ -81,7 +81,8 @@ pub fn nemeses(
         let switch = lab
             .switch()
             .context("link impairments require the lab's switch")?;
-        // All of the user's own clients are unpinned, so they would never notice an impairment.
+        // The user's own clients are not pinned to a node, so impairments must also apply to
+        // unpinned clients.
         let nemesis = ImpairmentNemesis::new(switch, lab, planes, pinned)
             .with_unpinned_clients(options.workload.properties().has_host_clients);
         members.push(Box::new(nemesis));

@@ -277,7 +277,8 @@ impl Cluster for Processes {
 
     fn save_evidence(&mut self, effective: &Effective<'_>, dir: &RunDir) -> anyhow::Result<()> {
         if let Some(loan) = &self.loan {
-            // The broker's disk changes all the time, and a single replica has nothing to compare.
+            // Skip the disk evidence: other runs keep writing to the shared broker, and there is no
+            // second replica to compare.
             return loan.copy_log(&self.info.layout, dir);
         }
         if !self.is_reused {

@@ -9,7 +9,8 @@ const RACK_AWARE_SELECTOR: &str = "org.apache.kafka.common.replica.RackAwareRepl
 /// Returns the settings that follow from `options` alone. The caller adds the system's version, whether it has
 /// eligible leader replicas, and the seed.
 pub(super) fn cluster_settings(options: &Options, is_built_in_broker: bool) -> ClusterSettings {
-    // A later line replaces an earlier one, so these replace the description's and yield to the user's.
+    // The last line for a setting wins, so these defaults override the system description, and the
+    // user's settings override them.
     let mut defaults = String::new();
     if options.keeps_kafka_timers() {
         for (name, ms) in KAFKA_OTHER_TIMERS {
@@ -23,7 +24,8 @@ pub(super) fn cluster_settings(options: &Options, is_built_in_broker: bool) -> C
         defaults +=
             &format!("auto.create.topics.enable=true\ndefault.replication.factor={replicas}\n");
         if options.workload.properties().clients_choose_topics {
-            // `up` has no topic of its own for the option to describe.
+            // In `plimsoll up` the clients create the topics, so `--partitions` becomes the
+            // brokers' default.
             defaults += &format!("num.partitions={}\n", options.partitions);
         }
     }

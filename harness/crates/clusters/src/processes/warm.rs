@@ -116,7 +116,8 @@ impl WarmBroker {
 
     /// Says why the broker is no longer usable, if it is not. The runs that used it then have no verdict.
     pub fn failure(&self) -> Option<String> {
-        // An exit is no longer reported once the owner has ended the nodes.
+        // Store the exit now, because `unexpected_exit` no longer reports it once the owner thread
+        // has stopped the nodes.
         if let Some(exit) = self.nodes.unexpected_exit() {
             self.failure.get_or_init(|| exit);
         }

@@ -65,7 +65,8 @@ impl FindingGroups {
         .collect()
     }
 
-    /// Returns whether each finding of `record`, which has not been added, has had enough runs to show.
+    /// Returns whether every bug of `record` belongs to a finding that already has
+    /// `REPORTED_RUNS_MAX` runs. Call it before adding `record`.
     pub fn is_repetition(&self, record: &SoakRun) -> bool {
         let findings = self.of(record);
         !findings.is_empty()
@@ -184,8 +185,8 @@ impl FindingGroup {
             .iter()
             .filter(|other| other.accompanies(signature));
         let mut needs = first.injected.classes.clone();
-        // A long scenario has so many faults that no other run would have them all. That nodes failed
-        // still tells its bug from those of tiny runs.
+        // A long scenario has so many faults that no other run would have them all. Keep only the
+        // node failure, which still distinguishes its bug from those of tiny runs.
         if !first.is_tiny {
             needs.retain(|class| class == InjectedFaults::NODE_FAILURE);
         }
@@ -226,7 +227,8 @@ impl FindingGroup {
     fn absorb(&mut self, other: &Self) {
         let signatures = other.identity.signatures.iter().copied();
         self.identity.signatures.extend(signatures);
-        // The repeats of a tiny scenario cannot rule out what a cluster has shown too.
+        // A violation in a long run confirms a tiny finding, even if the repeats of the tiny
+        // scenario miss.
         self.has_confirmed_part |= self.is_tiny() && !other.is_tiny() && other.is_violation();
         self.is_confirmed_earlier |= other.is_confirmed_earlier;
         self.runs += other.runs;
@@ -263,8 +265,9 @@ impl FindingGroup {
         self.triage = Some(triage.clone());
     }
 
-    /// Orders the candidates by how well each would stand for a finding. Of those that have not recurred,
-    /// one that has not been repeated comes first, and so is repeated next.
+    /// Returns a sort key that is lowest for the candidate that best represents a finding. Among
+    /// candidates that have not recurred, one without a triage comes first, so that it is repeated
+    /// next.
     fn rank(&self) -> impl Ord + use<> {
         let (signature, _) = self.smallest_run();
         (
@@ -295,7 +298,8 @@ impl FindingGroup {
         if let Some(Known::Accepted(_) | Known::TrackRecord(_)) = self.known() {
             return true;
         }
-        // On a version that a bug of the track record does not affect, its signature is a new bug.
+        // If the signature of a track record bug appears on a version that this bug does not
+        // affect, it is a new bug.
         let is_unaffected = self.is_recognized()
             && run.system != self.first.system
             && !run.recognized.contains_key(signature);
@@ -303,7 +307,8 @@ impl FindingGroup {
         !is_unaffected && !is_more_serious && self.identity.explains(signature, faults)
     }
 
-    /// Like [`Self::explains`], but until it is shrunk, a finding does not ask for any fault.
+    /// Like [`Self::explains`], but ignores the run's `faults` until shrinking has shown which ones
+    /// the finding needs.
     fn includes(&self, run: &SoakRun, signature: &Signature, faults: &BTreeSet<String>) -> bool {
         let assumed = if self.is_minimal() {
             faults

@@ -86,7 +86,8 @@ impl FindingGroup {
         })
     }
 
-    /// Does the same, unless the finding is a loss that the soak of `manifest` has invited with its own settings.
+    /// Returns the fix, or nothing for a permitted loss under weak settings that the soak chose
+    /// itself.
     pub fn fix_in(&self, manifest: &SoakManifest) -> String {
         let is_invited =
             manifest.weakens_settings() && self.is_permitted_loss() && self.known_bug().is_none();

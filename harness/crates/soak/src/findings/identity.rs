@@ -18,8 +18,8 @@ impl Identity {
             || (self.has_signature(signature) && self.needs.is_subset(faults))
     }
 
-    /// Returns whether the bug can have `signature`. One that may need damage to storage never stands for
-    /// a violation without that damage.
+    /// Returns whether the bug can have `signature`. A bug that was seen only with storage damage
+    /// matches only a signature with the same damage.
     pub(super) fn has_signature(&self, signature: &Signature) -> bool {
         self.signatures.iter().any(|own| {
             own.is_same_bug(signature) && (own.damage.is_none() || own.damage == signature.damage)

@@ -38,7 +38,8 @@ impl SoakRun {
 
     /// Returns one signature for each bug that the run may show.
     ///
-    /// A known bug stands for the anomalies that come with it, but for a loss only if that has the same cause.
+    /// Anomalies that follow from a known bug are attributed to it. A loss is the exception: it
+    /// counts as a separate bug unless it has the same specific cause.
     pub fn bugs(&self) -> Vec<&Signature> {
         let separate = separate_bugs(&self.signatures);
         let is_unexplained_loss = |signature: &Signature| {

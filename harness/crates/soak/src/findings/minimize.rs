@@ -23,7 +23,8 @@ const FIXED_SETTINGS: [Key; 7] = [
     Key::Isolation,
     Key::TimeLimit,
 ];
-/// A tiny candidate gets the runs in which this many hits are expected, less one.
+/// A tiny candidate gets enough runs to expect this many hits at the hit rate so far, minus one
+/// run.
 const EXPECTED_HITS: u64 = 3;
 const TINY_ATTEMPTS_MAX: u64 = 12;
 
@@ -54,7 +55,8 @@ impl Effort {
         }
     }
 
-    /// Returns the runs that a candidate gets, if the scenario so far has fared as in `triage`.
+    /// Returns how many runs a smaller candidate gets to hit, given the hit rate so far in
+    /// `triage`.
     fn attempts(self, triage: &Triage) -> u64 {
         match self {
             Self::Cluster => 1,

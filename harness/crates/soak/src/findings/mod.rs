@@ -76,9 +76,9 @@ pub struct FindingGroup {
     last_seen_ms: u64,
     /// When the last of its runs began.
     last_start_ms: u64,
-    /// The repeats of those of its scenarios that never showed it again.
+    /// The total number of repeats of the scenarios with which the finding never recurred.
     missed_runs: u64,
-    /// When the first such scenario was given up.
+    /// When the first triage without a hit ended, on the soak's clock.
     missed_at_ms: Option<u64>,
     /// Whether it has absorbed a finding that was confirmed, or is tiny and has absorbed a long run's violation.
     has_confirmed_part: bool,
@@ -90,8 +90,8 @@ pub struct FindingGroup {
 }
 
 impl FindingGroup {
-    /// Returns the result of its first run, or its own part of that if the run has several findings. A
-    /// permitted loss stays one even if that run stalled afterward.
+    /// Returns the result of the finding's first run, or the effect of its own anomaly if that run
+    /// shows several bugs. A permitted loss is reported as such even if the run stalled afterward.
     pub fn outcome(&self) -> Outcome {
         if self.is_permitted_loss() {
             return Outcome::Permitted(Effect::Loss);
@@ -123,7 +123,8 @@ impl FindingGroup {
         if has_recurred || self.has_confirmed_part || !self.needs_repeat() {
             return Standing::Confirmed;
         }
-        // A cluster can be repeated only a few times, and a race among brokers is often rarer than that.
+        // A long run can be repeated only a few times, which is too few to rule out a rare race
+        // among brokers.
         let is_of_brokers = !self.is_tiny() && !self.suspects_client();
         if self.missed_runs == 0 || is_of_brokers {
             return Standing::Undecided;
@@ -154,7 +155,8 @@ impl FindingGroup {
     /// hiccup of the machine, so only a later one counts.
     fn recurred_in_search(&self) -> bool {
         if self.is_tiny() {
-            // A run that overlapped the first one can still outlast the repeats.
+            // Require a run that began after the first one ended, and a run that ended after the
+            // repeats had missed.
             self.first_seen_ms < self.last_start_ms
                 && self.missed_at_ms.is_some_and(|ms| ms < self.last_seen_ms)
         } else {
@@ -229,8 +231,8 @@ impl FindingGroup {
         }
     }
 
-    /// Returns whether it was repeated or explained. Accepting any other finding would accept its symptom,
-    /// and so every bug that has it.
+    /// Returns whether the finding is confirmed, has recurred or is a permitted loss. Any other is
+    /// identified so loosely that accepting it would accept every bug with the same anomaly.
     pub fn is_established(&self) -> bool {
         self.standing() == Standing::Confirmed || self.is_permitted_loss() || self.hits() > 0
     }

@@ -376,7 +376,8 @@ impl Page<'_> {
 
 fn describe_component(cause: &Cause) -> String {
     let component = cause.component.name();
-    // The headline has the description of the cause already, or else this evidence.
+    // Do not repeat the headline, which has the description of a known cause, and otherwise the
+    // evidence.
     match cause.kind.known().map(CauseKind::description) {
         Some(description) if description == cause.evidence => {
             format!("{component}, as its requests show.")

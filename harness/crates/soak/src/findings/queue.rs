@@ -22,11 +22,12 @@ use plimsoll_driver::millis;
 /// scenario, so this leaves 70% for the scenarios of the search.
 const TRIAGE_SHARE: u64 = 16;
 const SHRINK_MAX: Duration = Duration::from_secs(900);
-/// A simulation is hundreds of times faster. After the last run, no search competes for the time, so a
-/// violation is exempt. Its shrunk scenario and hit rate then do not depend on the machine's speed.
+/// The time limit for shrinking in a simulated search, whose runs are hundreds of times faster. It
+/// does not apply to a violation after the soak's last run, when no search competes for the time.
+/// The shrunk scenario and its hit rate then do not depend on the machine's speed.
 const SIMULATED_SHRINK: Duration = Duration::from_secs(20);
-/// Each stage of triage gets one in this many of the tiny runs, so that the search goes on beside it. Of
-/// the other findings, one can be in each stage.
+/// Each stage of triage may use one in this many slots for tiny runs, so that the search continues
+/// meanwhile. For findings that are not tiny, each stage has one job at a time.
 const TINY_SHARE: usize = 4;
 /// No further scenario of a finding is repeated after this many repeats have missed.
 const MISSED_RUNS_MAX: u64 = 30;
@@ -38,7 +39,8 @@ pub struct Progress {
     /// The time of the triages so far, apart from the tiny ones.
     pub triage_ms: u64,
     pub has_runs_left: bool,
-    /// Whether the search has yet to try what is most likely to find something.
+    /// Whether some profile of long runs has not had its first run, which is the most likely to
+    /// find something.
     pub is_early: bool,
     pub has_failed: bool,
     /// The number of jobs that the machine has room for in the lane.
@@ -182,8 +184,9 @@ struct Clock {
 impl Clock {
     /// Returns for how long a job of `stage` may start runs, or `None` if it must wait.
     ///
-    /// An examination may spend the share of the whole soak in advance, and its few runs always finish.
-    /// Shrinking waits until the search has caught up, and gets what is left.
+    /// An examination may start as long as triage has not used up its share of the whole soak, and
+    /// is then limited only by the end of the soak. Shrinking also waits until triage is within its
+    /// share of the time elapsed so far, and gets only what is left of the whole share.
     fn budget(&self, stage: TriageStage, has_runs_left: bool) -> Option<Duration> {
         let remaining = Duration::from_millis(self.limit_ms.saturating_sub(self.elapsed_ms));
         let left = if has_runs_left {

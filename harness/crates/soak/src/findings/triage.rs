@@ -138,7 +138,8 @@ impl<'a> TriageJob<'a> {
         &self.earlier.signature
     }
 
-    /// Returns the user's options. They override a scenario's, so they need its version of the system.
+    /// Returns the user's options, with the system that the finding's scenario names. The user's
+    /// options override a scenario's, so they would otherwise replace its version.
     fn given(&self) -> Overrides {
         let mut given = self.given.clone();
         if let Some(system) = self.earlier.settings.get(Key::System) {
@@ -299,7 +300,8 @@ impl CandidateRuns for JobRuns<'_> {
         let file = scratch.join(CANDIDATE);
         std::fs::write(&file, candidate.scenario_file())?;
         let overrides = job.given().with(Setting::Scenario(file));
-        // A run in memory does not have the signatures of a stall.
+        // A run simulated in memory gets no signatures for a stall, so an inconclusive one is
+        // repeated in a child process.
         let is_about_stall = signature.anomaly.has(Property::NoRecovery);
         let record = match runner.simulate(&overrides, seed) {
             Some(record) if record.is_conclusive() || !is_about_stall => record,

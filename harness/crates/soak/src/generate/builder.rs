@@ -154,7 +154,8 @@ impl<'a> Builder<'a> {
                 self.require(Condition::Application(ApplicationState::Progress))
             }
             Some(_) => self.require(Condition::Consumed),
-            // Only a new topic needs more records than those that show the recovery.
+            // After a recovery, a few writes are enough on a real cluster. A new topic needs more,
+            // to have some data.
             None if self.is_real() && !is_new_topic => self.await_writes(10),
             None => self.await_writes(50),
         }
@@ -329,8 +330,8 @@ impl<'a> Builder<'a> {
 
     /// Returns the fault that [`Self::inject`] would use now. A shutdown that may hang becomes a kill.
     pub(crate) fn injected_kind(&self, kind: Failure, target: Target) -> Failure {
-        // A controlled shutdown never ends without a controller, and any silent node may be that.
-        // On an impaired link, the heartbeats of a real broker can all time out.
+        // A controlled shutdown never ends without a controller, and any silenced node may be the
+        // controller. On an impaired link, the heartbeats of a real broker can all time out.
         let is_real = self.is_real();
         let hides_controller = |fault: &Injected| {
             fault.kind.silences_node() || (is_real && fault.kind.kind().is_impairment())
@@ -349,7 +350,7 @@ impl<'a> Builder<'a> {
         let fault = self.fault(kind, target);
         self.start(fault, Some(name.clone()), None);
         if kind == Failure::Shutdown {
-            // Otherwise the next fault would start with it.
+            // Without a pause, the next fault would be injected at the same time as the shutdown.
             self.sleep(Millis(10));
         }
         let fault = Injected { name, target, kind };

@@ -57,7 +57,8 @@ fn choose_write(b: &mut Builder<'_>) -> Api {
     api
 }
 
-/// Returns a time by which a send that keeps failing has expired, and others after it.
+/// Returns a duration long enough for a send that keeps failing to expire, and for some later sends
+/// too.
 fn expiry(b: &Builder<'_>) -> Span {
     let config = &b.stage.options.client_config;
     let timeout_ms = config
@@ -191,7 +192,7 @@ pub(crate) fn overlapping_faults(b: &mut Builder<'_>) {
         first.chance = b.pick(&[None, Some(Percent::whole(30))]);
     }
     b.intercept(first, None, None);
-    // Otherwise the next faults would start with it.
+    // Without a pause, the next faults would be injected at the same time as the first.
     b.sleep(Millis(1));
     for fault in retries {
         b.intercept(fault, None, None);
@@ -229,7 +230,7 @@ pub(crate) fn disturbed_recovery(b: &mut Builder<'_>) {
     }
     b.label("recovery");
     let (target, phase) = choose_restart(b);
-    // Which of these a client sends depends on its library.
+    // Arm several faults, because libraries differ in which requests they send during a recovery.
     for _ in 0..3 {
         requests::disturb(b, phase);
     }
@@ -253,7 +254,8 @@ pub(crate) fn partial_outage(b: &mut Builder<'_>) {
     b.label("leaderless");
     requests::hide_leaders(b);
     restart(b, Target::App);
-    // A member that leaves or calls by itself would explain every stall and rebalance.
+    // Wait only if there is no churn. With churn, the members' own actions would explain any stall
+    // or rebalance.
     if b.stage.options.churn == Churn::None {
         b.sleep(PARTIAL_OUTAGE);
     }

@@ -24,7 +24,8 @@ pub(crate) fn handovers(b: &mut Builder<'_>) {
         return nodes::outage(b);
     }
     b.label("handovers");
-    // It keeps its own roles, so the search must try both followers.
+    // The lagging broker is never deposed and keeps its coordinator roles, so the search must try
+    // each follower as that broker.
     let lagging = others.remove(b.choose(&[(1, "without B", 1), (1, "without C", 2)]));
     b.inject(Failure::Lag, lagging);
     b.react(OutOfIsr(lagging.role()));

@@ -33,7 +33,7 @@ impl Failure {
         }
     }
 
-    /// Returns the feature that gets the blame if a system refuses the fault.
+    /// Returns the name of the feature that counts as unsupported if a system refuses the fault.
     pub(crate) fn need(self) -> &'static str {
         match self {
             Self::Lag => "plane",

@@ -57,7 +57,7 @@ pub(crate) fn may_start_kafka(given: &Overrides) -> bool {
         .is_ok_and(|mut subject| subject.vary(&Overrides::default(), ON_KAFKA).is_some())
 }
 
-/// Returns the error because of which the profile with this name is no longer tried, if it is not.
+/// Returns the error that made the search give up the profile `name`, if it has.
 pub(crate) fn profile_refusal<'e>(name: &str, state: &'e SearchState) -> Option<&'e str> {
     match PROFILES.iter().find(|profile| profile.name == name) {
         Some(profile) => profile.refusal(state),
@@ -134,10 +134,12 @@ impl Generator {
         profiles.all(|profile| state.runs(profile.name) > 0 || profile.refusal(state).is_some())
     }
 
-    /// Returns the profile that is furthest behind its share, so that each comes once before any comes twice.
+    /// Returns the profile that is furthest behind its share, so that each comes once before any
+    /// comes twice.
     ///
-    /// The profiles of a library share the time, and others the runs. A library's runs differ tenfold in
-    /// length, and one that stalls in every run of a profile would leave no time for the rest.
+    /// If the subject is a client library, shares are measured in time, and otherwise in runs. A
+    /// library's runs differ tenfold in length, so a profile in which it always stalls would
+    /// otherwise leave no time for the rest.
     fn profile(&mut self, state: &SearchState, rng: &mut ChaCha8Rng) -> Option<&'static Profile> {
         let mut profiles = Vec::from_iter(&self.profiles);
         profiles.retain(|candidate| candidate.profile.refusal(state).is_none());
@@ -210,7 +212,8 @@ impl Generator {
         while plan.parts.len() < count {
             let part = next_part(profile, &plan, Builder::new(&stage, state, rng));
             plan.parts.push(part?);
-            // The profile keeps its opening, and has a part after these.
+            // Add the parts that the variations need after the profile's opening part, and make
+            // sure that one more part follows them.
             for template in needed.drain(..) {
                 let part = Builder::new(&stage, state, rng).build(template, false);
                 plan.parts.push(part);

@@ -11,7 +11,8 @@ use plimsoll_nemesis::schedule::script::Span::{Millis, PercentOfSession};
 use super::builder::{Builder, Injected};
 use super::failure::{A, Failure, Target};
 
-/// Chooses how a follower leaves the ISR. It keeps its vote if the controllers need it.
+/// Chooses the fault that takes a follower out of the ISR. If the controller quorum cannot spare a
+/// node, it cuts only replication where possible, so that the follower keeps voting.
 fn absence_kind(b: &mut Builder<'_>) -> Failure {
     if b.can_lag() && (!b.has_quorum(1) || b.chance(0.3)) {
         Failure::Lag
@@ -146,7 +147,7 @@ pub(crate) fn outage(b: &mut Builder<'_>) {
     b.sleep(Millis(if is_down_anyway { 10 } else { 1000 }));
 }
 
-/// The same, with writes that the nodes have had no time to sync.
+/// Every node goes down at once, right after writes that the nodes have had no time to sync.
 pub(crate) fn blackout(b: &mut Builder<'_>) {
     b.fill(300);
     outage(b);

@@ -140,7 +140,8 @@ const POWER: Profile = Profile {
     ..NODE_FAULTS
 };
 
-// A loss with several nodes is expected, and would hide one with a single node in the same run.
+// This is a separate profile, because a loss is expected when several nodes lose power. In the same
+// run, it would hide a loss caused by a single node.
 const BLACKOUT: Profile = Profile {
     name: "blackout",
     settings: &[
@@ -395,7 +396,7 @@ pub(crate) static PROFILES: [Profile; 13] = [
             clients::stalled_output,
             clients::dependency_fails,
         ],
-        // Its input may be limited to that of the control runs.
+        // Few parts, because the application's input may be limited to that of the control runs.
         part_counts: PartCounts {
             quick_start: 2,
             slow_start: 2,
@@ -464,7 +465,8 @@ impl Profile {
     /// Returns the first error if the system has refused each of the profile's own kinds of fault.
     fn refusal_of_all_kinds<'e>(&self, state: &'e SearchState) -> Option<&'e str> {
         let kinds = (self.own_kinds)();
-        // An operation stands for all of them, and a system refuses them one by one.
+        // One operation in the list stands for all operations, so its refusal does not rule out the
+        // others.
         let is_refused = |kind: &FaultKind| !kind.is_operation() && state.is_refused(kind.name());
         if !kinds.iter().all(is_refused) {
             return None;

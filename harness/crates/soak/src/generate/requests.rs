@@ -128,7 +128,8 @@ pub(crate) fn choose_fault(b: &mut Builder<'_>, api: Api) -> ApiFault {
     b.pick(&faults)
 }
 
-/// Chooses such a fault for any API that the clients send in `phase`.
+/// Chooses an API that the clients send in `phase`, and a fault of it after which a client must
+/// work again.
 pub(crate) fn choose_in_phase(b: &mut Builder<'_>, phase: ClientPhase) -> ApiFault {
     let api = b.pick(&apis(&b.stage.options, phase));
     choose_fault(b, api)
@@ -222,7 +223,8 @@ pub(crate) fn disturb(b: &mut Builder<'_>, phase: ClientPhase) {
 ///
 /// The label stays the same, so that the search still tries each template as often.
 pub(crate) fn overlap(b: &mut Builder<'_>, phase: ClientPhase) {
-    // The cause of an application's finding is the one fault that explains it.
+    // Add no second fault for a user's application, whose findings must be attributable to a single
+    // fault.
     let is_own_client = !b.stage.options.workload.properties().has_user_clients;
     if is_own_client && has_requests(b) && b.chance(OVERLAP_SHARE) {
         disturb(b, phase);

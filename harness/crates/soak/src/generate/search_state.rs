@@ -60,7 +60,7 @@ pub(crate) struct SearchState {
     tries: BTreeMap<String, BTreeMap<String, u64>>,
     /// The combinations that met a request in a conclusive run, by profile.
     met: BTreeMap<String, BTreeSet<Combination>>,
-    /// Their faults, in any profile and phase.
+    /// The faults of the combinations in `met`, regardless of profile and phase.
     met_faults: BTreeSet<ApiFault>,
     /// The features that a run with a verdict had.
     proven: BTreeSet<String>,
@@ -74,7 +74,8 @@ fn pairs(situations: &BTreeSet<Situation>) -> impl Iterator<Item = (Situation, S
         .flat_map(|first| situations.range(first..).map(|second| (*first, *second)))
 }
 
-/// A soak has few first parts, so they are counted by their template alone.
+/// Returns the name under which tries of `name` are counted. A soak has few first parts, so those
+/// are counted by their template alone.
 fn counted_as(name: &str) -> &str {
     match name.split_once(' ') {
         Some((template, _)) if name.ends_with(FIRST) => template,
@@ -215,7 +216,8 @@ impl SearchState {
             self.suspects.remove(need);
             self.proven.insert(need.clone());
         }
-        // These runs have a verdict, but a fault ended them, and would end the next one too.
+        // The run has a verdict, but these faults ended it and would end the next run too, so stop
+        // trying them.
         for kind in &record.culprits {
             self.add_blame(kind, BLAME_MAX, record);
         }
@@ -276,8 +278,8 @@ impl SearchState {
         }
     }
 
-    /// Returns the `unproven` needs that an error means if it names `culprit`: a kind of fault, or an option
-    /// with any value.
+    /// Returns the `unproven` needs that match the `culprit` which an error names. A culprit is a
+    /// kind of fault, or an option, which matches with any value.
     fn needs_named_by<'r>(&self, culprit: &'r str, unproven: &[&'r str]) -> Vec<&'r str> {
         let is_named = |need: &&str| {
             let rest = need.strip_prefix(culprit);

@@ -127,12 +127,13 @@ impl Subject {
         let key = setting.key();
         let moves_to_kafka = settings.contains(Key::System);
         let applies = match setting {
-            // The library is the subject, and the built-in broker is only the default.
+            // A run may move to another system only if the subject is a library, and the system is
+            // the default built-in broker.
             Setting::System(_) => {
                 self.names_client() && self.options.system.properties.can_be_simulated
             }
             Setting::BrokerConfig(_) => self.is_apache_kafka() || moves_to_kafka,
-            // They would only slow the simulator down.
+            // Larger records would only slow the simulator down.
             Setting::RecordSize(_) => !capabilities(&self.options).has_virtual_time,
             // Two cores do not carry five JVMs.
             Setting::Nodes(count) => *count < 5 || !(self.is_slow_to_start() || moves_to_kafka),
@@ -225,7 +226,7 @@ impl Subject {
 
     /// Returns whether a run with `settings` has real Kafka clients that the harness configures.
     pub(crate) fn has_kafka_clients(&mut self, settings: &Overrides) -> bool {
-        // The proxy needs the same.
+        // Request faults need real Kafka clients too, so support for one serves as the test.
         !self.options.workload.properties().has_user_clients
             && self.supports(settings, FaultKind::Request(RequestAction::DropResponse))
     }
@@ -234,7 +235,8 @@ impl Subject {
         self.given.contains(Key::Workload) || !self.options.workload.is_log()
     }
 
-    /// The built-in broker needs no download, unless the user asks for a library.
+    /// Returns whether the subject starts without a download, as the built-in broker does without a
+    /// client library.
     fn needs_no_download(&self) -> bool {
         self.options.system.properties.is_fast && !self.options.client.is_library()
     }
@@ -466,8 +468,8 @@ impl Subject {
         })
     }
 
-    /// Returns a random subset of the profile's own kinds, and one of the ordinary kinds. Each has its
-    /// least tried kind.
+    /// Returns a random subset of the profile's own kinds of fault, and a random subset of the
+    /// ordinary kinds. Each subset always includes the least tried kind.
     pub(crate) fn kinds(
         &mut self,
         profile: &Profile,

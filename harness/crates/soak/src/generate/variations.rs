@@ -325,8 +325,8 @@ fn mixes_versions(b: &mut Builder<'_>, profile: &Profile, settings: &Overrides) 
     if settings.contains(Key::System) {
         return can_upgrade && is_older;
     }
-    // The newest Kafka then starts on the previous release, whose transactions and elections after a
-    // power loss have published bugs.
+    // To upgrade to the newest Kafka, the run starts on the previous release. That release has
+    // published bugs in transactions and in elections after a power loss, so avoid both.
     let may_start_older = options.system.kafka_version() == DEFAULT_VERSION
         && options.workload.properties().only_produces()
         && !harms_machines(profile)

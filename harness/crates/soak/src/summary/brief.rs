@@ -16,7 +16,7 @@ use crate::soak_run::SoakRun;
 /// The most findings that have a line.
 const LISTED_MAX: usize = 6;
 
-/// Lists the findings, the most serious first, and why the last run that was not conclusive was not.
+/// Lists the findings, the most serious first, and then the reason of the last inconclusive run.
 pub(super) fn findings(ledger: &Ledger) -> Block {
     let findings = ledger.findings.by_severity();
     let others = findings.len().saturating_sub(LISTED_MAX) as u64;
@@ -50,7 +50,7 @@ fn finding_line(finding: &FindingGroup) -> String {
         (Some(Known::ClientLibrary), _) => "In the client library".to_owned(),
         (None, Standing::Confirmed) => "Confirmed".to_owned(),
         (None, Standing::Undecided | Standing::Unconfirmed) => "Unconfirmed".to_owned(),
-        // The other runs with a permitted loss had weaker settings, and make no finding.
+        // A permitted loss becomes a finding only under durable settings.
         (None, _) if finding.outcome() == Outcome::Permitted(Effect::Loss) => {
             "Loss, permitted even with durable settings".to_owned()
         }

@@ -23,7 +23,7 @@ use plimsoll_driver::{LOG_FILE, Medium, resume_command};
 
 /// The number of runs of one kind that a page lists.
 const RUNS_LISTED_MAX: usize = 20;
-/// The same for the terminal.
+/// The number of runs of one kind that the terminal lists.
 const RUNS_PRINTED_MAX: usize = 3;
 
 impl Summary<'_> {
@@ -91,7 +91,7 @@ impl Summary<'_> {
     }
 
     fn runs(&self, medium: Medium) -> Vec<Block> {
-        // A page has this above its headline.
+        // The HTML page already shows the description above its headline.
         let description = text_if(medium == Medium::Markdown, self.description() + ".");
         let mut blocks = vec![Block::Note(description)];
         blocks.extend(configurations(self.ledger, self.manifest));

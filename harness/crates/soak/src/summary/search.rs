@@ -191,8 +191,8 @@ pub(crate) fn not_tried(ledger: &Ledger, manifest: &SoakManifest) -> Vec<String>
     clauses
 }
 
-/// Returns whether the refusal of `feature` leaves something untested. That of a variation, such as a flush
-/// policy, does not.
+/// Returns whether the refusal of `feature` is reported as not tested. A refused variation, such as
+/// a flush policy, is not.
 fn counts_as_not_tested(feature: &str) -> bool {
     !feature.contains('=')
         || SUBJECT_SETTINGS

@@ -42,7 +42,8 @@ pub(super) fn label(change: Change) -> &'static str {
     }
 }
 
-/// Keeps a finding that is known from looking like one that needs attention.
+/// Appends " and known" to the `change` of a known finding, so that it does not look as if it
+/// needed attention.
 pub(super) fn mark_known(change: &str, is_known: bool) -> String {
     let mark = text_if(is_known && !change.is_empty(), " and known");
     format!("{change}{mark}")
@@ -126,7 +127,8 @@ fn chart(trend: &Trend<'_>) -> Block {
     }
     let not_seen = trend.not_seen();
     for (index, night) in nights.iter().enumerate().rev() {
-        // The last soak that had a finding gives it its row. This one is the last of all.
+        // Add a row for each finding that no later soak had. The current soak is the last, and its
+        // findings have their rows already.
         let later = &nights[index + 1..];
         for finding in &night.findings {
             if !later.is_empty() && later.iter().all(|other| other.finding(finding).is_none()) {

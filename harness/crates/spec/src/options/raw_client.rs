@@ -103,8 +103,9 @@ impl Options {
         }
     }
 
-    /// Shortens one of Java's timeouts as much as the built-in broker shortens a failover. The age of
-    /// metadata is never shortened, because a loss that it ends in production must not end by itself here.
+    /// Shortens one of Java's timeouts by the same factor as the built-in broker shortens a
+    /// failover. The metadata age is never scaled: a loss that lasts until the metadata expires in
+    /// production must not end early in a test.
     fn scaled_ms(&self, java_ms: u64) -> u64 {
         if self.system != SystemChoice::BUILTIN {
             return java_ms;

@@ -39,7 +39,8 @@ impl Options {
         }
     }
 
-    /// Returns whether runs of the application cannot meet outside their clusters.
+    /// Returns whether the application has no state outside the cluster, so that parallel runs
+    /// cannot interfere.
     pub fn is_self_contained(&self) -> bool {
         self.input_choice().properties().is_consumed
             && self.output_choice().properties().is_in_cluster

@@ -158,8 +158,9 @@ pub fn check_nodes(
     }
 }
 
-/// An incident picks a leader that is also a voter, because its failure can stop the quorum. If the
-/// other brokers can lead every partition, the placement of the replicas would decide the result.
+/// Refuses an incident whose result would depend on replica placement. In a small quorum, an
+/// incident prefers a leader that is also a controller, because its failure can stop the quorum.
+/// There may be no such leader if the other brokers are enough to lead every partition.
 fn check_voting_leader(
     options: &Options,
     scenario: &Scenario,

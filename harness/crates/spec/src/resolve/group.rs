@@ -80,7 +80,7 @@ impl Options {
             {
                 "it must match `rebalance`"
             }
-            // It applies to the input.
+            // Compression applies to the input that the harness produces, so it is allowed.
             "compression.type" => return None,
             _ => {
                 // One file often configures both kinds of client.

@@ -71,7 +71,8 @@ impl<'a> Layers<'a> {
         if self.options.names_application() && scenario.options.options().workload == GROUP {
             scenario.options = scenario.options.without(&[Key::Workload]);
         }
-        // The user's sites replace the scenario's, and so does what they imply.
+        // If the user gives `sites`, drop the scenario's, along with the node counts that they
+        // would imply.
         let replaced = Vec::from_iter(self.given.first_of(&[Key::Sites]));
         let options = scenario.options.clone().without(&replaced);
         self.add(&options.clone().with_implied_nodes());

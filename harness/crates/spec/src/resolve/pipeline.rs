@@ -90,8 +90,8 @@ impl Options {
         {
             return None;
         }
-        // A cluster that outlives the run needs new names for both topics, but the user's clients have
-        // their own.
+        // On a cluster that outlives the run, the output topic needs a unique name too, so derive
+        // it from the input's. The user's own clients expect a fixed name.
         let follows_topic =
             self.topic != DEFAULT_INPUT && !self.workload.properties().has_user_clients;
         let default = if follows_topic {
@@ -168,8 +168,9 @@ impl Options {
         !is_fixed_by_feeder && !is_fixed_by_user
     }
 
-    /// Returns whether every write of the workload has `setting` anyway. A soak gives its options to all of
-    /// its workloads. The producers of a user's application have settings of their own.
+    /// Returns whether the workload already writes with `setting`, so that giving it is no
+    /// conflict. This matters because a soak passes its options to all workloads. A user's
+    /// application has producer settings of its own.
     fn is_implied_by_workload(&self, setting: &Setting) -> bool {
         let workload = self.workload.properties();
         workload.has_feeder && !workload.has_user_clients && *setting == Setting::Acks(Acks::All)

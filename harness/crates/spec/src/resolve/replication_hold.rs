@@ -45,7 +45,8 @@ pub(super) fn adapt(
     }
 }
 
-/// An incident that is about lagging followers cannot do without its fault. Only a hold is optional.
+/// Returns whether `action` belongs to the replication hold. Only an optional replication fault
+/// does: an incident about lagging followers has a required one, which must stay.
 fn is_part_of_hold(action: &Action) -> bool {
     match action {
         Action::Inject {

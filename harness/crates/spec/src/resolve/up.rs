@@ -37,7 +37,8 @@ const STEP_REQUESTS: [RequestAction; 4] = [
     RequestAction::BlackHole,
 ];
 
-/// Returns whether an option is chosen by the user, or observed in the clients' requests.
+/// Returns whether the option `key` applies to `plimsoll up`. The user either sets it, or it is
+/// observed in the clients' requests.
 pub(super) fn applies(key: Key) -> bool {
     UP_OPTIONS.contains(&key) || matches!(key, Key::Workload | Key::Acks | Key::Idempotent)
 }

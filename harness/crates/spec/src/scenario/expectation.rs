@@ -33,7 +33,8 @@ impl Scenario {
     /// Updates the expectation for the user's options. It becomes unknown if they change a relevant
     /// option that `expect-loss-with` does not cover.
     pub(crate) fn adjust_expectation(&mut self, overrides: &Overrides) {
-        // Such a scenario says what any application or mirror should do, and predicts no outcome.
+        // A scenario for an application or a mirror states what any of them should do, whatever the
+        // options.
         let options = self.options.options();
         if (options.is_app() || options.workload.is_mirror()) && self.expect_loss.is_none() {
             return;

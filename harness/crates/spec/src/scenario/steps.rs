@@ -233,7 +233,8 @@ impl StepParser {
     }
 }
 
-/// The parser of a fault lists its own keys. A user does not write `kind`, but may write those of the step.
+/// Converts an error from the fault parser, which lists only the keys of a fault. The message
+/// should list the keys of the step too, and not `kind`, which a user never writes.
 fn invalid_fault(error: toml::de::Error) -> StepError {
     let step_keys = "one of `name`, `lasts`, `optional`";
     StepError::Invalid(error.message().replace("one of `kind`", step_keys))

@@ -57,7 +57,7 @@ pub(crate) struct Discovery<'a> {
 enum Goal<'a> {
     /// The brokers form a cluster.
     Serving,
-    /// They do, or else these services have formatted their storage.
+    /// The brokers form a cluster, or these services have formatted their storage.
     Formatted(&'a BTreeSet<String>),
 }
 
@@ -84,7 +84,8 @@ impl Discovery<'_> {
             .ok())
     }
 
-    /// The inner error is a rejection that has lasted for `rejection_limit`.
+    /// Waits until `goal` is reached. The inner error means that a broker has rejected our TLS or
+    /// SASL settings for `rejection_limit`.
     fn wait_until(
         &self,
         goal: Goal<'_>,

@@ -119,8 +119,9 @@ impl Server {
             .or_else(|| is_zookeeper.then(|| zookeeper(container, &Properties::new())))
     }
 
-    /// Puts the listeners last that one of `others` in the same cluster lacks, such as one that is published
-    /// for a single broker. Clients of such a listener never learn of the other brokers.
+    /// Moves the listeners that some other broker of the cluster lacks to the end of
+    /// `client_ports`. An example is a listener that is published for a single broker. Its clients
+    /// never learn of the other brokers.
     pub(super) fn prefer_common_listeners(&mut self, others: &[Server]) {
         let is_peer = |other: &&Server| {
             let mut hosts = other.peer_hosts.iter();

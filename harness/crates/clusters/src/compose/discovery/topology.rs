@@ -192,7 +192,8 @@ impl Topology {
         Ok(Self::as_configured(members))
     }
 
-    /// Does the same for members that do not serve yet, with the ids in their configurations.
+    /// Assigns a name, id and gateway address to each member, with the id from its configuration.
+    /// The members need not serve yet.
     pub(super) fn as_configured(mut members: Vec<Member>) -> Topology {
         members.sort_by_key(|member| {
             (

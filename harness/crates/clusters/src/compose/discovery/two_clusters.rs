@@ -38,8 +38,8 @@ pub(crate) fn swap_clusters(topology: &Topology) -> Result<Topology> {
     )
 }
 
-/// Gives each cluster those of the `others` that its brokers use. The nodes of the backup are named
-/// `b1`, `b2` and so on.
+/// Adds each of the `others`, which are not brokers, to the primary if only the primary uses it,
+/// and otherwise to the backup. The nodes of the backup are named `b1`, `b2` and so on.
 fn pair([mut primary, mut backup]: [Vec<Member>; 2], others: Vec<Member>) -> Result<Topology> {
     for member in others {
         // A ZooKeeper that both clusters use must outlive the primary.
@@ -59,7 +59,8 @@ fn pair([mut primary, mut backup]: [Vec<Member>; 2], others: Vec<Member>) -> Res
     })
 }
 
-/// Some images give every cluster the same id. The brokers that each lists then tell them apart.
+/// Divides `brokers` into two clusters by cluster id. Some images give every cluster the same id,
+/// and the clusters are then told apart by the broker list in each Metadata response.
 fn group(brokers: Vec<Member>) -> Result<[Vec<Member>; 2]> {
     let listeners = brokers.iter().filter_map(|broker| broker.listener.as_ref());
     let ids_differ = BTreeSet::from_iter(listeners.map(|listener| &listener.cluster_id)).len() > 1;

@@ -35,7 +35,7 @@ pub(crate) struct MirrorService {
     pub topics: TopicFilter,
     /// The services that register its connectors, and so start after it.
     pub dependents: Vec<String>,
-    /// Whether one of those waits until it is healthy.
+    /// Whether one of the `dependents` waits until the mirror is healthy.
     pub has_health_condition: bool,
     /// The other MirrorMakers and Connect workers. They would keep copying during its faults.
     pub others: Vec<String>,
@@ -167,7 +167,8 @@ fn depends_on(service: &Value, name: &str) -> bool {
         .any(|other| other == name)
 }
 
-/// Returns whether `service` registers the connectors of a mirror. It `is_later` if it depends on the mirror.
+/// Returns whether `service` registers the connectors of a mirror. `is_later` says that it depends
+/// on the mirror.
 fn registers(model: &Value, service: &Value, is_later: bool) -> bool {
     let texts = model::texts(model, service);
     let is_job = has_label(service, "setup") || runs_any(service, &["curl", "wget"]);

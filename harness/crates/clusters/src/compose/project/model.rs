@@ -138,7 +138,8 @@ pub(super) fn command_line(service: &Value) -> String {
     words.concat().join(" ")
 }
 
-/// Returns the command line, followed by the mounted scripts and settings that it names, and that those name.
+/// Returns the command line, followed by the text of each mounted script or settings file that it
+/// names, directly or through another such file.
 pub(super) fn command_with_files(model: &Value, service: &Value) -> String {
     let mut text = command_line(service);
     let mut unnamed = mounted_files(model, service);
@@ -157,7 +158,8 @@ pub(super) fn command_with_files(model: &Value, service: &Value) -> String {
     }
 }
 
-/// Returns the files below the bind mounts of `service` whose paths in the container `text` has.
+/// Returns the files in the bind mounts of `service` that `text` refers to by their path in the
+/// container.
 fn files_by_path(service: &Value, text: &str) -> Vec<MountedFile> {
     let working_dir = Path::new(service["working_dir"].as_str().unwrap_or("/"));
     let words = text.split(|c: char| !is_in_host(c) && c != '/');

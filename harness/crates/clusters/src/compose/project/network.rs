@@ -46,8 +46,9 @@ pub(super) fn isolate(
     replace_networks(model, free_subnet)
 }
 
-/// Leaves the services of the isolated `model` no route to any other network, unless one asks for it. A
-/// script can name a cluster that is in use in more ways than could be recognized.
+/// Cuts the isolated `model` off from all other networks, unless a service has the label
+/// `plimsoll.internet`. A script can name a live cluster in too many ways for all of them to be
+/// detected.
 pub(super) fn close(model: &mut Value) {
     if services(model).any(|(_, service)| has_label(service, "internet")) {
         return;
@@ -60,7 +61,7 @@ pub(super) fn close(model: &mut Value) {
         let networks = &service["networks"];
         networks.get("default").is_some() || networks.is_null() && service["network_mode"].is_null()
     };
-    // Compose v1 does not list this one.
+    // Compose v1 does not list the default network in the model.
     if services(model).any(|(_, service)| uses_default(service)) {
         model["networks"]["default"]["internal"] = true.into();
     }
@@ -77,7 +78,8 @@ pub(super) fn has_address_in_file(model: &Value) -> bool {
     addresses.any(|addresses| is_in_a_file(model, &addresses))
 }
 
-/// A service that is alone loses nothing in a network of its own. Several would lose their `localhost`.
+/// Moves services off the host network and the default bridge. `network_mode: host` is refused if
+/// there are several services, because they could no longer reach each other at `localhost`.
 fn leave_host_network(model: &mut Value) -> Result<()> {
     let is_alone = services(model).count() == 1;
     for (name, service) in section(model, "services") {
@@ -164,7 +166,9 @@ fn redirect_advertised_hosts(model: &mut Value) -> Result<()> {
             model::replace_address(&mut model["services"], &old, &new);
         }
     }
-    // A broker that is alone sends nothing to its own address before a client has reached it.
+    // An outside address that remains comes from a mounted file. It is harmless if the broker is
+    // the only service, because the broker does not connect to its own address before a client has
+    // reached it.
     match outside_addresses(model).first() {
         Some(OutsideAddress { service, host, .. }) if services(model).count() > 1 => bail!(
             "a file of service {service} advertises {host}, where a copy could reach a cluster that is in use; advertise the name of the service instead"

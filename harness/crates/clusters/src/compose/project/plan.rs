@@ -170,9 +170,9 @@ impl CopyPlan {
         !network::has_address_in_file(&self.project.model)
     }
 
-    /// Lets plimsoll's own probe replace the health checks of the nodes, where only the services that start
-    /// later wait for them. Most checks start a JVM every few seconds, and the first comes only after an
-    /// interval.
+    /// Disables a node's health check, unless it creates topics or a service that starts with the
+    /// nodes waits for it. plimsoll's own probe is faster: most checks start a JVM every few
+    /// seconds, and first run only after an interval.
     pub(super) fn replace_health_checks(&mut self) {
         let Selection { nodes, first, .. } = &self.selection;
         let model = &mut self.project.model;

@@ -64,11 +64,11 @@ type Names = BTreeSet<String>;
 /// The services that a copy has, by name.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Selection {
-    /// Those that are expected to run a broker, a controller or ZooKeeper.
+    /// The services that are expected to run a broker, a controller or ZooKeeper.
     pub nodes: Names,
-    /// Those that start together with the nodes, which they include.
+    /// The nodes, and the services that start together with them.
     pub first: Names,
-    /// Those whose commands configure the running cluster. A node can be one of them.
+    /// The services whose commands configure the running cluster. A node can be one of them.
     pub jobs: Names,
     /// The project's other services.
     pub left_out: Names,
@@ -89,7 +89,7 @@ impl Selection {
             !tested.contains(&name) && is_job(model, name, service, &nodes)
         });
         for (name, service) in services(model) {
-            // Only the user knows that a job needs more than Kafka.
+            // A job's dependencies are included only if the user has labeled it `plimsoll.setup`.
             if tested.first() == Some(&name) || has_label(service, "setup") {
                 first.extend(model::dependencies(service));
             }

@@ -27,7 +27,8 @@ impl Selection {
     }
 }
 
-/// The topics that a mirror copies, as far as its settings could be read. Without any, these are all.
+/// The topics that a mirror copies, as far as its settings could be read. An empty filter accepts
+/// all topics.
 #[derive(Debug, Default)]
 pub(crate) struct TopicFilter(pub Vec<Selection>);
 

@@ -76,7 +76,8 @@ fn version_of(copy: &LocalCopy) -> Option<MinorVersion> {
     minor_version(copy.options.options().system.kafka_version())
 }
 
-/// They are a feature level, which a cluster gets when it is created and which no file has.
+/// Chooses whether the copy has eligible leader replicas (KIP-966). They are a feature level, which
+/// is set when a cluster is created and appears in no file.
 fn eligible_leader_replicas(declared: &Declared, copy: &mut LocalCopy) {
     if version_of(copy) < Some(ELR_DEFAULT_FROM) || copy.options.contains(Key::Elr) {
         return;

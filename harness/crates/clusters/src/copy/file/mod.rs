@@ -41,7 +41,8 @@ pub struct SettingsFile {
     /// The options that the user gave with it.
     given: Overrides,
     like_topic: Option<String>,
-    /// Whether the crash of one broker ends the controllers' majority, which it does not in the copy.
+    /// Whether the original loses its controller quorum when one broker crashes, while the copy
+    /// does not.
     #[serde(default)]
     pub has_indispensable_broker: bool,
     /// Whether the cluster has too few brokers ever to create the topic of consumer groups. The copy has it.
@@ -63,8 +64,9 @@ impl SettingsFile {
         command + &self.given.clone().with(Setting::Seed(seed)).flags()
     }
 
-    /// Returns whether the tested topic is the file's. If options describe another one, what fixes
-    /// that topic may break those of the file, as a minimum of two replicas breaks a topic with one.
+    /// Returns whether the tested topic has the settings in the file, rather than ones from
+    /// options. Otherwise a fix for it may break the file's topics, as `min.insync.replicas=2`
+    /// breaks a topic with one replica.
     pub fn describes_topic(&self) -> bool {
         let own_topic = [Key::ReplicationFactor, Key::TopicConfig];
         self.given.first_of(&own_topic).is_none()
@@ -185,7 +187,9 @@ fn copy_settings(declared: &Declared, topic: Option<&Topic>, copy: &mut LocalCop
     settings::describe(&original, copy, |brokers, _| {
         default_replicas = brokers.remove(DEFAULT_REPLICAS);
     });
-    // On the copy, this setting is also the topic's. The audit checks it where the topic inherits it.
+    // The copy derives `default.replication.factor` from the tested topic. Pass the file's value
+    // explicitly if the topic inherits it, so that the audit checks it as one of the user's
+    // settings.
     let options = copy.options.options();
     let replicas = options.replication_factor.to_string();
     let is_inherited = topic.is_none_or(|topic| topic.replicas.is_none());

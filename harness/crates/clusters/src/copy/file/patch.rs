@@ -27,7 +27,8 @@ pub struct Resources {
     kafka: ResourceName,
     /// The settings of the tested topic.
     tested: Durability,
-    /// The topic that the user chose, or else all of them, because the tested one stands for all.
+    /// The topics to patch: the one that the user chose, or else all, because the tested topic then
+    /// represents them all.
     topics: Vec<(ResourceName, Durability)>,
     ephemeral: Vec<String>,
 }

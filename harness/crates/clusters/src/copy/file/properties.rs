@@ -89,7 +89,8 @@ fn quorum(config: &Config) -> Option<Quorum> {
         return count(ZOOKEEPER_SERVERS).map(Quorum::Separate);
     };
     let voters = count("controller.quorum.voters");
-    // One name can lead to any number of controllers.
+    // A single bootstrap name other than `localhost` can resolve to any number of controllers, so
+    // it gives no count.
     let bootstrap = config.get("controller.quorum.bootstrap.servers");
     let bootstrap = bootstrap.filter(|list| list.contains(',') || list.starts_with("localhost:"));
     let voters = voters.or(bootstrap.map(|list| list.split(',').count()))?;

@@ -136,7 +136,8 @@ impl CommandNemesis {
             active.heals.push(heal.clone());
         }
         let result = command.run(timeouts.command);
-        // Without this update, a later heal merely looks for the command's group first.
+        // A failed save is harmless: a later heal then first looks for the inject command's process
+        // group.
         let _ = save(None);
         result.map_err(failed)
     }
@@ -211,7 +212,7 @@ impl Nemesis for CommandNemesis {
         let proofs: Result<Vec<_>, _> = brokers.iter().map(verify).collect();
         for heal in self.active.iter_mut().flat_map(|fault| &mut fault.heals) {
             heal.effect_deadline = None;
-            // Without this update, a later heal merely looks for the effect first.
+            // A failed save is harmless: a later heal then first waits for the fault's effect.
             let _ = self.store.save(heal);
         }
         Ok(Injection::Installed(VerifiedFault {

@@ -82,7 +82,8 @@ impl PendingHeal {
         }
     }
 
-    /// Refuses a cluster that has taken over the addresses. One that does not respond may need the heal.
+    /// Fails if a different cluster now has the heal's address. A cluster that does not respond is
+    /// accepted, because the unhealed fault may be the reason.
     fn check_cluster(&self, cluster: anyhow::Result<RemoteCluster>) -> anyhow::Result<()> {
         match cluster.as_ref().ok().and_then(RemoteCluster::id) {
             Some(id) if *id != *self.cluster_id => bail!(

@@ -32,7 +32,8 @@ impl<'a> ShellCommand<'a> {
     pub fn prepare(command: &str, dir: &Path, output: &'a Path) -> Result<Self> {
         secret::remember(command);
         let spawn = || {
-            // Such a server may still be writing to the previous file.
+            // Create a new file, because a server that an earlier command started may still be
+            // writing to the old one.
             let _ = fs::remove_file(output);
             let file = File::create(output)?;
             let mut shell = Command::new("sh");

@@ -37,14 +37,15 @@ const ONE_BROKER: &str = "nodes=1 replication-factor=1 isolation=none";
 /// The share of a profile's runs that its sweep gets until it has ended. The random runs begin at once,
 /// because many bugs need a fault that outlasts a timeout, or a second fault.
 const SWEEP_SHARE: f64 = 0.6;
-/// The same if the subject is the broker, which never sees an injected error.
+/// The sweep's share if the subject is the broker. It is lower, because the broker never sees an
+/// injected error.
 const SWEEP_SHARE_FOR_SYSTEM: f64 = 0.25;
 /// The share of the other runs that have an error after which a client may give up.
 const FATAL_SHARE: f64 = 0.08;
 /// The share of the random scenarios that end with a close. The others show what the same clients do later.
 const CLOSE_SHARE: f64 = 0.7;
 
-/// Returns the error because of which the tiny profile with this name is no longer tried, if it is not.
+/// Returns the error that made the search give up the tiny profile `name`, if it has.
 pub(super) fn refusal<'e>(name: &str, state: &'e SearchState) -> Option<&'e str> {
     let profile = TINY_PROFILES.iter().find(|profile| profile.name == name)?;
     let needs = needs(profile);

@@ -90,7 +90,8 @@ const BURST: Draw = Draw {
     ..SLOW
 };
 
-// A fault permits a redelivery for longer than a tiny run lasts.
+// A fault permits redeliveries for longer than a tiny run lasts, so only a run without faults can
+// detect a wrong one.
 const CALM: Draw = Draw {
     label: "no faults",
     template: templates::calm,

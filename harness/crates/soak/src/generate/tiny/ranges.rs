@@ -149,7 +149,8 @@ pub(super) const INPUTS: Choices = &[
     "app-instances=3 partitions=6 rate=60",
 ];
 
-/// Besides the group's leader and a newcomer, a rebalance of three has an owner that can fall behind.
+/// Groups of two or three members. With three, a rebalance involves the group's leader, a new
+/// member, and a third member that owns partitions and can fall behind.
 pub(super) const SEVERAL_MEMBERS: Choices = &[
     "app-instances=2 partitions=4 rate=100",
     "app-instances=2 partitions=4 rate=100",
@@ -178,8 +179,8 @@ pub(super) const HEARTBEATS: Choices = &[
     "client-config=heartbeat.interval.ms=3000,session.timeout.ms=10000,max.poll.interval.ms=10000,request.timeout.ms=30000",
 ];
 
-/// The same without `request.timeout.ms`, which would also apply to the producer, and exceed the delivery
-/// timeout of [`TXN_DEADLINES`].
+/// Like `HEARTBEATS`, but without `request.timeout.ms`. That setting would also apply to the
+/// producer, and exceed the delivery timeout of [`TXN_DEADLINES`].
 pub(super) const TXN_HEARTBEATS: Choices = &[
     "",
     "client-config=heartbeat.interval.ms=100",

@@ -15,7 +15,7 @@ use crate::generate::requests::{self, Roles, in_background, once, repeated};
 const RETRIES_MS: u64 = 300;
 /// How long the clients get to work again before their faults are healed. It outlasts a member's session.
 const PATIENCE: Span = Millis(8000);
-/// The same after an error that permits them to give up.
+/// Replaces `PATIENCE` after an error that permits the clients to give up.
 const SHORT_PATIENCE: Span = Millis(3000);
 /// How long a recovery is held up so that the clients close during it. It outlasts the default interval of
 /// heartbeats, because one of those may have to begin the recovery.
@@ -57,7 +57,8 @@ pub(crate) fn start(b: &mut Builder<'_>, faults: &[ApiFault]) {
     }
 }
 
-/// No step can wait for a fault in the background. Clients that work again have sent what they will.
+/// Gives background `faults` time to hit. No step can wait for them directly, so this waits until
+/// the clients make progress again, by which time they have sent the affected requests.
 fn await_first_hits(b: &mut Builder<'_>, faults: &[ApiFault]) {
     let may_give_up = faults.iter().any(|fault| fault.is_fatal());
     let patience = if may_give_up {
@@ -150,7 +151,7 @@ pub(crate) fn close_during_recovery(b: &mut Builder<'_>) {
 pub(crate) fn close(b: &mut Builder<'_>, faults: &[ApiFault]) {
     inject(b, faults, in_background);
     if !Roles::of(&b.stage.options).consumes {
-        // It leaves the producer something to flush.
+        // A burst leaves the producer something to flush when it closes.
         let records = b.pick(&[1, 5, 30]);
         b.step(Action::Burst(records));
     }

@@ -27,7 +27,8 @@ const MIDDLE_ROUNDS: [ClientPhase; 4] = [
     ClientPhase::Work,
     ClientPhase::Recovery,
 ];
-/// A client with this `metadata.max.age.ms` asks for metadata before a fault stops waiting for that.
+/// With a `metadata.max.age.ms` of at most this, a client refreshes its metadata before a Metadata
+/// fault gives up waiting for a request.
 const FREQUENT_METADATA_MS: u64 = 2000;
 
 /// A combination, and the number of runs that were handed out with it.
@@ -153,11 +154,13 @@ fn is_testable(combination: Combination, options: &Options) -> bool {
     match phase {
         // Nothing replaces a producer that gives up, so the run would have no record to check.
         ClientPhase::Start => !fault.is_fatal() || Roles::of(options).consumes,
-        // Only a seek, a failed transaction or a new process causes these. The random draws have them.
+        // Only a seek, a failed transaction or a new process sends these requests. The random
+        // scenarios cover them.
         ClientPhase::Recovery if matches!(fault.api, Api::ListOffsets | Api::InitProducerId) => {
             false
         }
-        // A fatal error denies that a write was applied, which an attempt on a lost connection may have been.
+        // A fatal error says that a write was not applied. After a lost connection that may be
+        // false, because the earlier attempt may have been applied.
         ClientPhase::Recovery => !fault.is_fatal() || provoking_error(fault.api).is_some(),
         ClientPhase::Work | ClientPhase::Close => true,
     }

@@ -56,7 +56,8 @@ pub(super) fn last_sends(b: &mut Builder<'_>) {
         ..repeated(DelayResponse, Api::Produce)
     };
     let failure = requests::choose_fault(b, Api::Produce);
-    // They heal by themselves, because the workload would resume for a step that healed them.
+    // These faults expire by themselves, because a step that healed them would make the workload
+    // resume sending.
     for fault in [slow, requests::with_parameters(b, failure)] {
         b.intercept(fault, None, Some(Millis(2000)));
     }
