@@ -8,11 +8,10 @@ use std::collections::BTreeMap;
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::calls::TopicResize;
-use plimsoll_checkers_core::history::member::{CONNECT, DISCONNECT, REVOKED};
 use plimsoll_checkers_core::history::pipeline::{CommittedOffsets, FEEDER, GroupMember};
 use plimsoll_checkers_core::history::txn::{EMPTY_TXN, TXN};
 use plimsoll_checkers_core::history::{Moment, Observation, Op, OpType};
-use plimsoll_checkers_core::timeline::{Departure, Timeline};
+use plimsoll_checkers_core::timeline::{Departure, MembershipCall, Timeline};
 
 use super::{Facts, PipelineVerdict, leaderless};
 use crate::disturbance::{Disturbance, RECOVERY_NS};
@@ -39,6 +38,15 @@ struct Disturbances {
     recovery_ns: u64,
     /// The end of the observations.
     end_ns: u64,
+}
+
+/// An event that shows that a member or the coordinator was responding.
+struct SignOfLife<'a> {
+    at: Moment,
+    /// `None` stands for the coordinator, whose silence affects every member.
+    instance: Option<&'a str>,
+    /// Whether the member's process ended, so that it is expected to be silent afterward.
+    is_last: bool,
 }
 
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
@@ -90,7 +98,7 @@ impl Disturbances {
             disturbances.add(op.time, op.time, None);
         }
         disturbances.add_group_changes(facts.timeline);
-        disturbances.add_rewinds(ops);
+        disturbances.add_rewinds(facts);
         disturbances.add_silences(facts, patience_ns);
         disturbances.add_slow_sends(facts);
         disturbances
@@ -122,47 +130,46 @@ impl Disturbances {
 
     /// Adds the periods from an abort until its member gave up partitions, unless it committed in between.
     /// Some libraries rejoin in order to rewind. With the others, an abort does not affect the group.
-    fn add_rewinds(&mut self, ops: &[Op]) {
+    fn add_rewinds(&mut self, facts: &Facts<'_>) {
+        let ends_transaction =
+            |op: &&Op| matches!(op.f.as_str(), TXN | EMPTY_TXN) && op.kind != OpType::Invoke;
+        let mut outcomes = facts
+            .history
+            .ops()
+            .iter()
+            .filter(ends_transaction)
+            .peekable();
         let mut aborted_ns = BTreeMap::new();
-        for op in ops {
-            match (op.f.as_str(), op.kind) {
-                (TXN | EMPTY_TXN, OpType::Fail | OpType::Info) => {
-                    aborted_ns.entry(member(op)).or_insert(op.time);
+        for revoked in facts.timeline.members.revocations() {
+            while let Some(outcome) = outcomes.next_if(|op| op.moment() < revoked.at) {
+                if outcome.kind == OpType::Ok {
+                    aborted_ns.remove(member(outcome));
+                } else {
+                    aborted_ns.entry(member(outcome)).or_insert(outcome.time);
                 }
-                (TXN | EMPTY_TXN, OpType::Ok) => {
-                    aborted_ns.remove(member(op));
-                }
-                (REVOKED, OpType::Ok) => {
-                    if let Some(from_ns) = aborted_ns.remove(member(op)) {
-                        self.add(from_ns, op.time, Some(member(op)));
-                    }
-                }
-                _ => {}
+            }
+            if let Some(from_ns) = aborted_ns.remove(revoked.instance.as_str()) {
+                self.add(from_ns, revoked.at.time_ns, Some(&revoked.instance));
             }
         }
     }
 
     /// Adds the periods in which a member or the coordinator did not respond.
     fn add_silences(&mut self, facts: &Facts<'_>, patience_ns: u64) {
-        // By instance. `None` stands for the coordinator, whose silence affects every member.
-        let mut last_heard_ns: BTreeMap<Option<&str>, u64> = BTreeMap::new();
-        for op in facts.history.ops() {
-            // Only a poll keeps a member in its group (`max.poll.interval.ms`).
-            let is_active = [POLL, CONNECT, DISCONNECT].contains(&op.f.as_str());
-            let (instance, limit_ns) = if CommittedOffsets::is(op) {
-                (None, SILENCE_NS)
-            } else if is_active && facts.is_instance(member(op)) {
-                (Some(member(op)), SILENCE_NS.min(patience_ns / 3))
-            } else {
-                continue;
+        let mut last_heard_ns = BTreeMap::new();
+        for sign in signs_of_life(facts) {
+            let limit_ns = match sign.instance {
+                None => SILENCE_NS,
+                Some(name) if facts.is_instance(name) => SILENCE_NS.min(patience_ns / 3),
+                Some(_) => continue,
             };
-            if let Some(from_ns) = last_heard_ns.insert(instance, op.time)
-                && op.time - from_ns > limit_ns
+            if let Some(from_ns) = last_heard_ns.insert(sign.instance, sign.at.time_ns)
+                && sign.at.time_ns - from_ns > limit_ns
             {
-                self.add(from_ns, op.time, instance);
+                self.add(from_ns, sign.at.time_ns, sign.instance);
             }
-            if op.f == DISCONNECT {
-                last_heard_ns.remove(&instance);
+            if sign.is_last {
+                last_heard_ns.remove(&sign.instance);
             }
         }
         for (instance, from_ns) in last_heard_ns {
@@ -203,6 +210,34 @@ impl Disturbances {
         };
         time_ns > self.end_ns || self.all.iter().any(explains)
     }
+}
+
+/// Returns the signs of life of all clients and of the coordinator, in order of time.
+fn signs_of_life<'a>(facts: &'a Facts<'_>) -> Vec<SignOfLife<'a>> {
+    let mut signs = Vec::new();
+    let mut add = |at, instance, is_last| {
+        signs.push(SignOfLife {
+            at,
+            instance,
+            is_last,
+        })
+    };
+    for op in facts.history.ops() {
+        if CommittedOffsets::is(op) {
+            add(op.moment(), None, false);
+        } else if op.f == POLL {
+            // Only a poll keeps a member in its group (`max.poll.interval.ms`).
+            add(op.moment(), Some(member(op)), false);
+        }
+    }
+    for call in facts.timeline.members.calls() {
+        let is_last = call.value == MembershipCall::Disconnect;
+        if is_last || call.value == MembershipCall::Connect {
+            add(call.at, Some(call.instance.as_str()), is_last);
+        }
+    }
+    signs.sort_by_key(|sign| sign.at);
+    signs
 }
 
 /// Finds the members that the coordinator dropped while they were their instance's only one.
@@ -307,7 +342,7 @@ fn storm(timeline: &Timeline, disturbances: &Disturbances) -> Option<Finding> {
 #[cfg(test)]
 mod tests {
     use plimsoll_checkers_core::history::Value;
-    use plimsoll_checkers_core::history::member::{ASSIGNED, CLOSE, LOST};
+    use plimsoll_checkers_core::history::member::{ASSIGNED, CLOSE, CONNECT, LOST, REVOKED};
     use plimsoll_checkers_core::history::pipeline::GroupState;
     use serde_json::json;
 

@@ -7,9 +7,6 @@ use plimsoll_checkers_core::history::error_code;
 use plimsoll_checkers_core::history::request_log::{Api, Request};
 use plimsoll_checkers_core::statistics::seconds;
 
-/// The detail of a finding that has the id of the request after which the client gave up.
-const REQUEST_DETAIL: &str = "request";
-
 /// The proof that a client was within its limits when it gave up.
 pub(super) struct WithinLimits<'h> {
     /// The failed request after which it gave up, if there was one.
@@ -119,7 +116,10 @@ impl WithinLimits<'_> {
                 .caused_by(Component::Client, evidence)
                 .through(CauseKind::UnjustifiedFatalError);
         };
-        let finding = finding.with_detail(REQUEST_DETAIL, trigger.id);
+        let finding = Finding {
+            request: Some(trigger.id),
+            ..finding
+        };
         if self.is_broker_at_fault {
             let evidence = format!(
                 "At {}, the broker rejected a batch as out of order, although its sequence number follows that of the last stored batch.",
@@ -147,11 +147,6 @@ impl WithinLimits<'_> {
             .with_detail("api", api)
             .with_detail("error", error)
     }
-}
-
-/// Returns the id of the request after which the client of `finding` gave up.
-pub(crate) fn cited_request(finding: &Finding) -> Option<u64> {
-    finding.details.get(REQUEST_DETAIL)?.as_u64()
 }
 
 /// A library handles the retriable errors of one API in one place, so the error is no part of the cause.

@@ -11,7 +11,7 @@
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::request_log::{Api, Request};
-use plimsoll_checkers_core::history::{ClientLimits, FaultAction, Op};
+use plimsoll_checkers_core::history::{ClientLimits, FaultAction, Moment, Op};
 use plimsoll_checkers_core::statistics::seconds;
 
 use super::justification::{has_expired, is_negligible, own_requests};
@@ -23,17 +23,17 @@ use crate::events::{at, member};
 pub(super) fn check(
     facts: &Facts<'_>,
     created_ns: u64,
-    invocation: &Op,
+    invocation: Moment,
     end: &Op,
     error: &str,
 ) -> Option<Finding> {
-    let name = member(invocation);
+    let name = member(end);
     let lifetime = created_ns..=end.time;
     let (limits, requests) =
         own_requests(facts.history, facts.timeline, Some(name), lifetime).ok()?;
     // A close may return the error of one of its own requests, however long it takes after that.
     let is_rejected = |request: &&Request| {
-        request.sent_ns >= invocation.time && request.received_error().is_some()
+        request.sent_ns >= invocation.time_ns && request.received_error().is_some()
     };
     if requests.iter().any(is_rejected) {
         return None;
@@ -45,7 +45,7 @@ pub(super) fn check(
         gave_up_ns = fetch.sent_ns;
     }
     let last_end_ns = awaited.iter().map(|request| request.ended_ns).max();
-    let idle_since_ns = invocation.time.max(last_end_ns.unwrap_or(0));
+    let idle_since_ns = invocation.time_ns.max(last_end_ns.unwrap_or(0));
     let idle_ns = gave_up_ns.saturating_sub(idle_since_ns);
     if !has_expired(limits.request_timeout_ms, idle_ns) {
         return None;
@@ -64,7 +64,11 @@ pub(super) fn check(
         "For {} before it gave up, the client was not waiting for any response, so no broker held it up.",
         seconds(idle_ns)
     );
-    let finding = Finding::from_events(Anomaly::NeedlessFailure, message, [invocation, end]);
+    let finding = Finding::from_events(
+        Anomaly::NeedlessFailure,
+        message,
+        [invocation, end.moment()],
+    );
     Some(
         finding
             .caused_by(Component::Client, evidence)
@@ -75,10 +79,10 @@ pub(super) fn check(
 /// Returns whether `request` is a Fetch that the close at `invocation` sent and abandoned at once.
 ///
 /// A consumer that has given up still ends its fetch sessions (KIP-227), without waiting for a response.
-fn is_parting(request: &Request, invocation: &Op, limits: &ClientLimits) -> bool {
+fn is_parting(request: &Request, invocation: Moment, limits: &ClientLimits) -> bool {
     let open_ns = request.ended_ns.saturating_sub(request.sent_ns);
     request.api == Api::Fetch
-        && request.sent_ns >= invocation.time
+        && request.sent_ns >= invocation.time_ns
         && request.received.is_none()
         && is_negligible(limits.request_timeout_ms, open_ns)
 }

@@ -21,7 +21,6 @@ mod tests;
 use plimsoll_checkers_core::finding::Finding;
 use plimsoll_checkers_core::verdict::Verdict;
 
-pub(crate) use self::blame::cited_request;
 pub(crate) use self::members::check as check_members;
 pub use self::producers::check as check_producers;
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::events::{InstanceExit, ProducerFailed, Stopped};
+use plimsoll_checkers_core::history::events::{ProducerFailed, Stopped};
 use plimsoll_checkers_core::history::member::CLOSE;
 use plimsoll_checkers_core::history::{History, Observation, Op, OpType, Process};
 use plimsoll_checkers_core::statistics::with_separators;
@@ -39,7 +39,7 @@ pub fn check(history: &History, timeline: &Timeline, verdict: &mut LogVerdict) {
     if !has_limits || verdict.harness_failure.is_some() {
         return;
     }
-    let first = first_failure(history);
+    let first = first_failure(history, timeline);
     if let Some(finding) = fatal_error(history, timeline, first.as_ref()) {
         report(verdict, finding, FATAL_ERROR);
     } else if let Some(finding) = first.and_then(|first| failed_send(history, timeline, &first)) {
@@ -51,8 +51,10 @@ pub fn check(history: &History, timeline: &Timeline, verdict: &mut LogVerdict) {
 }
 
 /// Iterates over the events of the library's sends, until the harness may begin to end them itself.
-fn sends(history: &History) -> impl Iterator<Item = &Op> {
-    let is_end = |op: &Op| ProducerFailed::is(op) || InstanceExit::is(op) || Stopped::is(op);
+fn sends<'h>(history: &'h History, timeline: &Timeline) -> impl Iterator<Item = &'h Op> {
+    let first_exit = timeline.instances.exits().next().map(|exit| exit.at);
+    let is_end =
+        move |op: &Op| Some(op.moment()) == first_exit || ProducerFailed::is(op) || Stopped::is(op);
     let ops = history.ops().iter().take_while(move |op| !is_end(op));
     ops.filter(|op| is_library_send(history, op))
 }
@@ -64,10 +66,10 @@ fn is_given_up(op: &Op) -> bool {
     op.kind == OpType::Info && op.error.is_some() && !op.is_abandoned()
 }
 
-fn first_failure(history: &History) -> Option<FirstFailure<'_>> {
+fn first_failure<'h>(history: &'h History, timeline: &Timeline) -> Option<FirstFailure<'h>> {
     let mut open_ns = BTreeMap::<Process, u64>::new();
     let mut idle_ns = 0;
-    for op in sends(history) {
+    for op in sends(history, timeline) {
         if op.kind == OpType::Invoke {
             if open_ns.is_empty() {
                 idle_ns = op.time;
@@ -130,7 +132,9 @@ fn failed_send(
     // Without a failed request, the library may have objected to the record itself.
     proof.trigger?;
     let send = op.value.sends().first()?;
-    let failed_count = sends(history).filter(|op| is_given_up(op)).count() as u64;
+    let failed_count = sends(history, timeline)
+        .filter(|op| is_given_up(op))
+        .count() as u64;
     let mut message = format!(
         "The send of record {} to {} failed at {}: {}.",
         send.value,

@@ -218,6 +218,8 @@ fn a_send_that_fails_after_a_retriable_error_is_a_violation_of_the_client() {
     assert_eq!(finding.anomaly, Anomaly::NeedlessFailure);
     assert_eq!(finding.cause.component, Component::Client);
     assert_eq!(finding.cause.kind, CauseKind::AfterProduceError);
+    assert_eq!(finding.request, Some(1));
+    assert_eq!(json!(finding)["request"], 1);
     assert_eq!(finding.details["error"], "NOT_LEADER_OR_FOLLOWER");
     assert_eq!(
         finding.recommendation,

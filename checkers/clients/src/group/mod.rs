@@ -72,7 +72,10 @@ use crate::time::{MILLISECOND_NS, SECOND_NS};
 /// or may not have existed.
 const ACK_PAUSE_MAX_NS: u64 = 2 * SECOND_NS;
 
-/// The name and definition of each anomaly.
+/// The anomalies that this module checks, each with a more precise definition than the table has.
+///
+/// They are not one family: `lost-commit` and `vanished-read` belong to others, and `stability.rs` checks the
+/// remaining anomalies of groups.
 const ANOMALIES: [(Anomaly, &str); 10] = [
     (Anomaly::SkippedRecord, skipped_record::DEFINITION),
     (Anomaly::PrematureCommit, premature_commit::DEFINITION),

@@ -1,4 +1,7 @@
 //! Sorts the members' operations by partition, in one pass over the history.
+//!
+//! The assignments here are part of the model, and so are not taken from the timeline. A poll or a commit
+//! starts one even if no callback did, and a malformed callback makes the history an error.
 
 use std::collections::BTreeMap;
 
@@ -8,6 +11,7 @@ use plimsoll_checkers_core::history::member::{
     RebalanceProtocol, STALL, commit_offsets,
 };
 use plimsoll_checkers_core::history::{HistoryError, Observation, Op, OpType};
+use plimsoll_checkers_core::timeline::MembershipCall;
 
 use crate::events::{MalformedValue, POLL, for_each_event, member, parse_value};
 
@@ -55,6 +59,10 @@ pub(super) fn replay<'a>(facts: &'a Facts<'a>) -> Result<Group<'a>, HistoryError
             None => Ok(()),
         }
     })?;
+    let mut calls = facts.timeline.members.calls();
+    if let Some(last) = calls.rfind(|call| call.value == MembershipCall::Connect) {
+        group.last_change_ns = group.last_change_ns.max(last.at.time_ns);
+    }
     for partition in group.partitions.values_mut() {
         let commits = partition.commits.iter().copied();
         partition.acked = commits.filter(Commit::is_acked).collect();
@@ -139,7 +147,7 @@ impl<'a> Group<'a> {
             (DISCONNECT, OpType::Ok) => self.for_each_owned(member, |partition, index| {
                 partition.assignments[index].end = Some(op);
             }),
-            (CONNECT | STALL, _) => self.last_change_ns = op.time,
+            (STALL, _) => self.last_change_ns = op.time,
             _ => {}
         }
         Ok(())

@@ -32,7 +32,7 @@ use serde::{Deserialize, Serialize};
 use self::inference::Inference;
 use self::produce::Records;
 use self::transactions::Transactions;
-use crate::{Facts, giving_up};
+use crate::Facts;
 
 pub use self::calls::CitedCall;
 pub use self::excerpt::CitedRequest;
@@ -87,7 +87,7 @@ impl<'a> Analysis<'a> {
     }
 
     fn infer(&self, violation: &Finding) -> Inference {
-        if let Some(id) = giving_up::cited_request(violation) {
+        if let Some(id) = violation.request {
             let parts = self.timeline.requests.iter().filter(|part| part.id == id);
             return Inference::default().citing(parts.map(|part| part.position));
         }

@@ -39,6 +39,9 @@ pub struct Finding {
     pub count: Option<u64>,
     /// The indices of the operations that prove it.
     pub ops: Vec<u64>,
+    /// The id of the request that led to it, if its checker found one in the request log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request: Option<u64>,
     /// The time of the affected operation, in nanoseconds since the start of the run.
     pub time_ns: u64,
     /// A description of this occurrence.
@@ -75,6 +78,7 @@ impl Finding {
             values: Vec::new(),
             count: None,
             ops: Vec::new(),
+            request: None,
             time_ns: 0,
             message: String::new(),
             permitted: Permitted::No,

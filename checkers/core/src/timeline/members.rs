@@ -4,12 +4,13 @@
 //! [coordinator's](super::Group): a member that was evicted believes that it owns its partitions until its
 //! library tells it otherwise.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use serde::de::DeserializeOwned;
 
 use crate::history::member::{
-    ASSIGNED, AssignmentChange, CLOSE, CONNECT, Connected, DISCONNECT, LOST,
+    ASSIGNED, AssignmentChange, CLOSE, CONNECT, Connected, DISCONNECT, Disconnected, LOST, REVOKED,
 };
 use crate::history::{History, Moment, Op, OpType};
 
@@ -18,8 +19,28 @@ use crate::history::{History, Moment, Op, OpType};
 pub struct Members {
     calls: Vec<MemberReport<MembershipCall>>,
     connections: Vec<MemberReport<Connected>>,
+    disconnections: Vec<MemberReport<Option<Disconnected>>>,
     assignments: Vec<MemberReport<AssignmentChange>>,
+    revocations: Vec<MemberReport<AssignmentChange>>,
     losses: Vec<MemberReport<AssignmentChange>>,
+    /// The incarnations of each instance, in order of time.
+    incarnations: BTreeMap<String, Vec<Incarnation>>,
+}
+
+/// The life of the client that one process of an instance created.
+#[derive(Debug, Clone)]
+pub struct Incarnation {
+    /// How many times the instance had been started. The exit of its process has the same number.
+    pub number: u64,
+    /// When the previous incarnation ended, or 0. A library can send requests before its adapter reports
+    /// the connection, but not before this time.
+    pub created_ns: u64,
+    /// When it reported its client.
+    pub connect: Moment,
+    /// When it began to close its client, if it did.
+    pub close: Option<Moment>,
+    /// When it ended, if it did.
+    pub disconnect: Option<Moment>,
 }
 
 /// Something that a member recorded.
@@ -84,9 +105,19 @@ impl Members {
         self.connections.iter()
     }
 
+    /// Iterates over the ends of the clients, in order of time. Each has the error that led to it, if any.
+    pub fn disconnections(&self) -> std::slice::Iter<'_, MemberReport<Option<Disconnected>>> {
+        self.disconnections.iter()
+    }
+
     /// Iterates over the callbacks that assigned partitions, in order of time.
     pub fn assignments(&self) -> std::slice::Iter<'_, MemberReport<AssignmentChange>> {
         self.assignments.iter()
+    }
+
+    /// Iterates over the callbacks that revoked partitions, in order of time.
+    pub fn revocations(&self) -> std::slice::Iter<'_, MemberReport<AssignmentChange>> {
+        self.revocations.iter()
     }
 
     /// Iterates over the callbacks that said that partitions were lost, in order of time.
@@ -104,11 +135,16 @@ impl Members {
         Some(self.library()?.patience_ms?.saturating_mul(1_000_000))
     }
 
+    /// Returns the last incarnation of `instance` that connected before `moment`. It may have ended since.
+    pub fn incarnation(&self, instance: &str, moment: Moment) -> Option<&Incarnation> {
+        let all = self.incarnations.get(instance)?;
+        let count = all.partition_point(|incarnation| incarnation.connect < moment);
+        all[..count].last()
+    }
+
     /// Returns when `instance` last created a client before the event at `moment`.
     pub fn connected_at(&self, instance: &str, moment: Moment) -> Option<Moment> {
-        let mut moments = self.connections();
-        let last = moments.rfind(|report| report.instance == instance && report.at < moment)?;
-        Some(last.at)
+        Some(self.incarnation(instance, moment)?.connect)
     }
 
     /// Returns whether `instance` meant to be a member of the group just before the event at `moment`.
@@ -136,11 +172,48 @@ impl Members {
             self.calls.push(MemberReport::new(op, call));
         }
         match (op.f.as_str(), op.kind) {
-            (CONNECT, OpType::Ok) => self.connections.push(MemberReport::from_value(op)),
+            (CONNECT, OpType::Ok) => self.connect(MemberReport::from_value(op)),
+            (CLOSE, OpType::Invoke) => self.begin_close(op),
+            (DISCONNECT, OpType::Ok) => self.disconnect(op),
             (ASSIGNED, OpType::Ok) => self.assignments.push(MemberReport::from_value(op)),
+            (REVOKED, OpType::Ok) => self.revocations.push(MemberReport::from_value(op)),
             (LOST, OpType::Ok) => self.losses.push(MemberReport::from_value(op)),
             _ => {}
         }
+    }
+
+    fn connect(&mut self, report: MemberReport<Connected>) {
+        let own = self
+            .incarnations
+            .entry(report.instance.clone())
+            .or_default();
+        let previous_end = own.last().and_then(|previous| previous.disconnect);
+        own.push(Incarnation {
+            number: report.value.incarnation,
+            created_ns: previous_end.map_or(0, |end| end.time_ns),
+            connect: report.at,
+            close: None,
+            disconnect: None,
+        });
+        self.connections.push(report);
+    }
+
+    fn begin_close(&mut self, op: &Op) {
+        if let Some(incarnation) = self.incarnation_of(op) {
+            incarnation.close = Some(op.moment());
+        }
+    }
+
+    fn disconnect(&mut self, op: &Op) {
+        if let Some(incarnation) = self.incarnation_of(op) {
+            incarnation.disconnect = Some(op.moment());
+        }
+        self.disconnections.push(MemberReport::from_value(op));
+    }
+
+    /// Returns the incarnation that recorded `op`, which is the newest event so far.
+    fn incarnation_of(&mut self, op: &Op) -> Option<&mut Incarnation> {
+        self.incarnations.get_mut(op.client.as_deref()?)?.last_mut()
     }
 }
 

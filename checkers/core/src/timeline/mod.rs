@@ -71,7 +71,7 @@ pub use group::{Departure, Group};
 pub use index::{Leaders, Timeline};
 pub use instances::{InstanceProcess, InstanceProcessId, Instances};
 pub use leadership::{Change, Leadership, PartitionLeaders, Role};
-pub use members::{MemberReport, Members, MembershipCall};
+pub use members::{Incarnation, MemberReport, Members, MembershipCall};
 pub use nodes::Nodes;
 pub(crate) use nodes::ShortenedLog;
 pub use recorded::Recorded;

@@ -119,6 +119,35 @@ fn a_member_is_subscribed_from_its_connection_until_it_begins_to_close() {
 }
 
 #[test]
+fn an_incarnation_is_the_latest_until_the_next_one_connects() {
+    let call = |f, value: serde_json::Value| {
+        [OpType::Invoke, OpType::Ok].map(|kind| Op {
+            client: Some("app-1".to_owned()),
+            ..Op::new(Process::Client(0), kind, f, value.clone().into())
+        })
+    };
+    let calls = [
+        call("connect", json!({"incarnation": 1})),
+        call("close", json!(null)),
+        call("disconnect", json!({"error": "broken", "is_fatal": true})),
+        call("connect", json!({"incarnation": 2})),
+        call("disconnect", json!(null)),
+    ];
+    let members = timeline(calls.concat()).members;
+    let at = |index| members.incarnation("app-1", moment(index));
+    let numbers = [1, 2, 7, 8].map(|index| at(index).map(|incarnation| incarnation.number));
+    assert_eq!(numbers, [None, Some(1), Some(1), Some(2)]);
+    let (first, second) = (at(2).unwrap(), at(8).unwrap());
+    assert_eq!((first.close, second.close), (Some(moment(2)), None));
+    assert_eq!(
+        (first.created_ns, second.created_ns),
+        (0, moment(5).time_ns)
+    );
+    let has_error = members.disconnections().map(|end| end.value.is_some());
+    assert_eq!(Vec::from_iter(has_error), [true, false]);
+}
+
+#[test]
 fn a_request_without_the_name_of_an_instance_has_a_sender_only_if_there_is_one_instance() {
     for (client, second, expected) in [
         ("app-1", "app-2", "app-1"),
