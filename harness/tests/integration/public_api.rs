@@ -279,7 +279,7 @@ fn a_custom_checker_sees_that_pinned_clients_connect_from_their_own_namespaces()
         .unwrap()
     };
     run("pinned").assert_valid();
-    assert_eq!(run("everywhere").valid, Validity::Invalid);
+    assert_eq!(run("everywhere").summary.valid, Some(Validity::Invalid));
 }
 
 #[test]
