@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use plimsoll_checkers::guarantees::{Guarantees, SaferSetting, SaferSettings};
 use plimsoll_checkers::history::{History, HistoryReader};
 use plimsoll_checkers::{
-    Anomaly, CauseKind, LogVerdict, Recommendation, StoredVerdict, check, evaluate,
+    Anomaly, CauseKind, LogVerdict, Recommendation, StoredVerdict, check, evaluate, log_anomalies,
 };
 use serde_json::{Value as Json, json};
 
@@ -215,25 +215,30 @@ fn the_verdict_has_the_keys_that_scripts_rely_on() {
     }
 }
 
+/// The log's anomalies that do not have all three golden histories.
+const WITHOUT_FULL_SET: [Anomaly; 10] = [
+    // Kafka permits them, so they have no invalid history.
+    Anomaly::IntSendSkip,
+    Anomaly::G0,
+    // They are found by the search for `G0` and `G1c`, with further edges.
+    Anomaly::G0Process,
+    Anomaly::G0Realtime,
+    Anomaly::G1cProcess,
+    Anomaly::G1cRealtime,
+    // They are tested with generated histories, or with real runs.
+    Anomaly::ProducerOrder,
+    Anomaly::ClientCrash,
+    Anomaly::FailedRestart,
+    Anomaly::NotRecovered,
+];
+
 #[test]
 fn every_anomaly_has_a_valid_an_invalid_and_an_unknown_history() {
-    let anomalies = [
-        "lost-write",
-        "vanished-read",
-        "phantom-read",
-        "g1a",
-        "divergent-replicas",
-        "inconsistent-offsets",
-        "duplicate",
-        "realtime-order",
-        "poll-skip",
-        "int-poll-skip",
-        "nonmonotonic-poll",
-        "int-nonmonotonic-poll",
-        "two-leaders",
-        "hw-regression",
-        "stale-read",
-    ];
+    let exempt = |anomaly: &Anomaly| WITHOUT_FULL_SET.contains(anomaly);
+    let anomalies = log_anomalies()
+        .into_iter()
+        .filter(|anomaly| !exempt(anomaly));
+    let anomalies = anomalies.map(|anomaly| anomaly.name().to_lowercase());
     let names: Vec<String> = std::fs::read_dir(golden_dir())
         .unwrap()
         .map(|entry| entry.unwrap().file_name().to_string_lossy().into_owned())

@@ -22,7 +22,8 @@ pub struct ReadInfo {
     /// The number of times that node had been started.
     #[serde(default)]
     pub incarnation: u64,
-    /// The replica's leader epoch, or -1 if it could not be established.
+    /// The leader epoch that the fetch named, or -1 if it named none. Kafka rejects a fetch with another
+    /// epoch than the replica's.
     #[serde(default = "unknown_replica")]
     pub leader_epoch: i32,
     /// Whether this is part of the final read.

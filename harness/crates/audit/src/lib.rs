@@ -1,11 +1,11 @@
-//! `plimsoll audit`: runs a catalog of incidents against one setup, and verifies a change for each incident
-//! that the setup does not survive.
+//! `plimsoll audit`: runs a catalog of incidents against a cluster, an application or a mirror, and says
+//! how to survive each one that fails.
 //!
 //! An *incident* is a bundled scenario in `harness/scenarios/audit`, such as `power-outage`. The
 //! [`catalog`] says which of them apply to a cluster, an application or a mirror. An application first gets
 //! two control runs without faults, which `docs/design/pipeline.md` describes.
 //!
-//! # One incident, from its run to its fix
+//! # A cluster: from an incident to a verified change
 //!
 //! Take a Compose file with one broker, whose data directory is not on a volume.
 //!
@@ -16,6 +16,19 @@
 //! 4. `reruns` asks for the same incident with that change. Only if that run passes does the report call
 //!    the change *verified*.
 //! 5. The recommended changes are also run together on a new cluster, and `output` writes them to files.
+//!
+//! # An application: from its incidents to one bug
+//!
+//! The fix of an application is in its code, so the audit cannot rerun it with that fix, and verifies nothing.
+//! Take a service that commits its offsets before it does the work.
+//!
+//! 1. The runs of `post-commit-crash` and `rebalance` both lose inputs. The checker of each run names the cause,
+//!    as `checkers/clients/src/app` explains. Its [`CauseSummary`](plimsoll_checkers::cause::CauseSummary) has
+//!    the evidence and the fix, and reaches the audit in the run's `input_causes`.
+//! 2. `findings` merges the causes of all runs, so that these two failures become one `ApplicationBug`.
+//! 3. `report/application.rs` prints each bug once, with the incidents that showed it.
+//!
+//! # Resuming
 //!
 //! No step keeps state. `evaluate` takes the manifest and the run log, and returns the result so far with the
 //! runs that it still lacks. The driver executes those and asks again, so a resumed audit reaches the same

@@ -135,6 +135,17 @@ fn the_catalog_lists_every_incident_scenario() {
 }
 
 #[test]
+fn the_reference_has_a_row_for_every_incident() {
+    let pages = concat!(
+        include_str!("../../../../docs/reference/audit.md"),
+        include_str!("../../../../docs/reference/applications.md")
+    );
+    for name in catalog::all_incident_names() {
+        assert!(pages.contains(&format!("\n| `{name}`")), "{name}");
+    }
+}
+
+#[test]
 fn an_application_without_commits_gets_a_crash_whatever_its_input_and_output() {
     for (setup, crash) in [
         ("app=x", "post-output-crash"),

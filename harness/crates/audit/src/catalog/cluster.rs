@@ -46,9 +46,10 @@ pub const RECREATED_CONTAINERS: &str = "recreated-containers";
 pub const ONE_BROKER: &str = "One broker has no failover, so writes stop whenever it is down.";
 
 /// The name of each incident and its typical duration relative to the others, in execution order.
+/// The duration only estimates the time that is left: 2 is one failover, and 5 restarts every broker.
 /// Incidents that can share a cluster are adjacent. In each such group, those most likely to leave
 /// the cluster unusable come last.
-const CATALOG: [(&str, u32); 16] = [
+const CATALOG: &[(&str, u32)] = &[
     (BROKER_CRASH, 5),
     ("long-pause", 2),
     ("isolated-leader", 2),
@@ -78,7 +79,7 @@ const LOG_OPTIONS: [Key; 5] = [
 
 /// Returns the names of the incidents for clusters, in execution order.
 pub fn incident_names() -> impl Iterator<Item = &'static str> {
-    CATALOG.into_iter().map(|(name, _)| name)
+    CATALOG.iter().map(|(name, _)| *name)
 }
 
 /// Returns the incidents that run unless others are named.
@@ -162,9 +163,7 @@ pub(super) fn for_incident(
         LINK_CUT if !workload.measures_sites => unsupported(
             "only the log workload measures each side of a cut; use --workload log, or `plimsoll cap` for a key-value store",
         ),
-        FORCED_ELECTION | SITE_DESTROYED | LAGGING_FOLLOWERS if !has_isr => {
-            not_applicable("it requires a log with an ISR")
-        }
+        _ if !has_isr && scenario.needs_isr() => not_applicable("it requires a log with an ISR"),
         FORCED_ELECTION | SITE_DESTROYED if !workload.explains_losses => {
             unsupported("only the log workload can check a forced election; use --workload log")
         }

@@ -28,13 +28,23 @@ impl Scenario {
         }
         let steps = flatten(&self.steps);
         let mut actions = steps.iter().map(|step| &step.action);
-        if shape.replication_factor == 1 && actions.clone().any(needs_followers) {
-            return Some("the topic has one replica, so it has no followers");
+        let followers = usize::from(shape.replication_factor).saturating_sub(1);
+        if actions.clone().map(followers_needed).max() > Some(followers) {
+            return Some(match followers {
+                0 => "the topic has one replica, so it has no followers",
+                _ => "the topic has too few followers",
+            });
         }
         if shape.brokers > 1 {
             return None;
         }
         actions.find_map(|action| needs_second_broker(action, shape))
+    }
+
+    /// Returns whether a step waits for replicas to leave the ISR, which only some systems have.
+    pub fn needs_isr(&self) -> bool {
+        let steps = flatten(&self.steps);
+        steps.iter().any(|step| awaits_smaller_isr(&step.action))
     }
 
     /// Returns whether a step stops every node. The clients then wait until the nodes have started again.
@@ -48,7 +58,21 @@ impl Scenario {
     }
 }
 
-fn needs_followers(action: &Action) -> bool {
+/// Returns how many followers a partition must have for `action` to be possible.
+fn followers_needed(action: &Action) -> usize {
+    if matches!(action, Action::Inject { is_optional, .. } if *is_optional) {
+        return 0;
+    }
+    let targets = super::selectors(action).into_iter();
+    let named = targets.map(|target| match target.role {
+        TargetRole::Follower(nth) => nth,
+        TargetRole::Followers => 1,
+        _ => 0,
+    });
+    named.fold(usize::from(awaits_smaller_isr(action)), usize::max)
+}
+
+fn awaits_smaller_isr(action: &Action) -> bool {
     let Action::Wait(wait) = action else {
         return false;
     };
@@ -120,6 +144,26 @@ mod tests {
             let scenario = crate::scenario::find(name.as_ref(), &Options::default()).unwrap();
             assert_eq!(scenario.stops_all_nodes(), stops_all, "{name}");
         }
+    }
+
+    #[test]
+    fn an_incident_needs_every_follower_that_it_names() {
+        let mut incident =
+            crate::scenario::find("long-pause".as_ref(), &Options::default()).unwrap();
+        let text = r#"
+            title = "The second follower freezes"
+            steps = [{ inject = "pause", target = "follower-2" }, { heal = "all" }]
+        "#;
+        incident.steps = Scenario::parse("pause", text).unwrap().steps;
+        let reason = |replication_factor| {
+            incident.why_inapplicable(ClusterShape {
+                brokers: 3,
+                has_dedicated_controller: false,
+                replication_factor,
+            })
+        };
+        assert_eq!(reason(2), Some("the topic has too few followers"));
+        assert_eq!(reason(3), None);
     }
 
     #[test]

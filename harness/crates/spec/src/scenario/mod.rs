@@ -211,6 +211,16 @@ mod tests {
     }
 
     #[test]
+    fn every_file_in_the_directory_of_incidents_is_bundled() {
+        let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios/audit");
+        let paths = dir.read_dir().unwrap().map(|entry| entry.unwrap().path());
+        for path in paths.filter(|path| path.is_file()) {
+            let name = path.file_stem().unwrap().to_str().unwrap();
+            assert!(has_name(INCIDENTS, name), "INCIDENTS lacks {name}");
+        }
+    }
+
+    #[test]
     fn no_two_bundled_scenarios_have_the_same_name() {
         let mut seen = BTreeSet::new();
         for name in bundled_names() {
