@@ -15,7 +15,7 @@
 //! final log of each replica:  0: 1,  1: 18,  2: barrier
 //! ```
 //!
-//! 1. `Partition::is_lost`, in `facts/partition.rs`, finds that record 17 was acknowledged below the barrier,
+//! 1. `Partition::is_lost`, in `facts/partition.rs`, finds that record 17 was acknowledged before the barrier,
 //!    that a complete final log covers its offset, and that no final log has it. Records are matched by value,
 //!    because a new leader can reuse an offset, as n2 does here.
 //! 2. This file verifies that against the recorded operations, with the simpler predicates of `witness.rs`. If

@@ -275,7 +275,11 @@ impl Rules<'_> {
         )
     }
 
-    /// Decides a finding with this `cause`. The guarantees and the cause must both permit it.
+    /// Decides a finding with this `cause`.
+    ///
+    /// A loss that the settings make possible is permitted only if its cause is one that they allow. A loss
+    /// that the user has permitted by hand needs no cause. Without `--strict`, the cause also decides a loss
+    /// that an operator may have brought about, such as by deleting records or changing settings.
     pub fn decide(
         &self,
         guarantees: &Guarantees,

@@ -22,7 +22,7 @@ struct ExpectedFinding {
 
 type Mutation = fn(&mut Vec<Op>, &mut Rng) -> Option<ExpectedFinding>;
 
-const MUTATIONS: [(&str, Mutation); 13] = [
+const MUTATIONS: &[(&str, Mutation)] = &[
     (
         "an acknowledged record is missing from every final log",
         lose_acked,

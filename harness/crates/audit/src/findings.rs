@@ -1,4 +1,7 @@
 //! Groups the failures of an application by their cause, so that one bug is one finding.
+//!
+//! One bug can have different causes in different runs, depending on the moment of the fault. Those are merged
+//! too, if [`CauseKind::explains`] says so. The control runs count like an incident.
 
 use std::cmp::Reverse;
 

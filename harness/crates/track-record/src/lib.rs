@@ -23,7 +23,7 @@
 //! [`Symptom`], and [`recognize`] returns the [`Bug`], so the soak says "Known: KAFKA-6361" and passes. On
 //! Kafka 4.4.0 the same symptom matches nothing, and fails the soak as a new bug.
 //!
-//! Read `description.rs` first, which has the file's fields, and then `recognition.rs`.
+//! Read `description.rs` first, which has the file's fields, and then `recognition/mod.rs`.
 
 include!(concat!(env!("OUT_DIR"), "/command_tests.rs"));
 

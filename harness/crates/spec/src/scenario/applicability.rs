@@ -78,7 +78,7 @@ fn awaits_smaller_isr(action: &Action) -> bool {
     };
     matches!(
         wait.condition,
-        Condition::IsrShrinks(_) | Condition::IsrSplits(_)
+        Condition::IsrShrinks(_) | Condition::IsrSplits(_) | Condition::OutOfIsr(_)
     )
 }
 
@@ -164,6 +164,19 @@ mod tests {
         };
         assert_eq!(reason(2), Some("the topic has too few followers"));
         assert_eq!(reason(3), None);
+    }
+
+    #[test]
+    fn only_a_wait_for_a_smaller_isr_needs_one() {
+        for (step, needs_isr) in [
+            (r#"{ wait = "isr-shrinks" }"#, true),
+            (r#"{ wait = "out-of-isr", target = "follower-1" }"#, true),
+            (r#"{ wait = "isr-full" }"#, false),
+        ] {
+            let text = format!("title = \"A wait\"\nsteps = [{step}]");
+            let scenario = Scenario::parse("wait", &text).unwrap();
+            assert_eq!(scenario.needs_isr(), needs_isr, "{step}");
+        }
     }
 
     #[test]
