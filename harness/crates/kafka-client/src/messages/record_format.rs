@@ -75,7 +75,7 @@ impl RecordFormat {
     pub fn payload(self, number: i64) -> String {
         let mut payload = number.to_string();
         let missing = (self.size.unwrap_or(0) as usize).saturating_sub(payload.len());
-        payload.extend(padding(number, missing).map(char::from));
+        payload.push_str(&String::from_utf8_lossy(&padding(number, missing)));
         payload
     }
 }
@@ -106,7 +106,7 @@ pub fn parse_number(payload: &[u8]) -> Option<i64> {
     let end = payload.iter().position(|byte| *byte == b' ');
     let (digits, rest) = payload.split_at(end.unwrap_or(payload.len()));
     let number = std::str::from_utf8(digits).ok()?.parse().ok()?;
-    let is_intact = padding(number, rest.len()).eq(rest.iter().copied());
+    let is_intact = padding(number, rest.len()) == rest;
     is_intact.then_some(number)
 }
 
@@ -114,19 +114,21 @@ pub fn parse_number(payload: &[u8]) -> Option<i64> {
 ///
 /// Constant padding would compress to nothing. The period shows a reader, which does not know the record's
 /// size, that the value was not cut short.
-fn padding(number: i64, length: usize) -> impl Iterator<Item = u8> {
+fn padding(number: i64, length: usize) -> Vec<u8> {
+    if length == 0 {
+        return Vec::new();
+    }
+    let mut padding = vec![b' '; length.max(2) - 1];
     let mut state = number.unsigned_abs();
-    let letters = std::iter::repeat_with(move || {
+    for letter in &mut padding[1..] {
         // Knuth's MMIX linear congruential generator.
         state = state
             .wrapping_mul(6_364_136_223_846_793_005)
             .wrapping_add(1_442_695_040_888_963_407);
-        b'a' + (state.to_be_bytes()[0] >> 4)
-    });
-    std::iter::once(b' ')
-        .chain(letters.take(length.saturating_sub(2)))
-        .chain([b'.'])
-        .filter(move |_| length > 0)
+        *letter = b'a' + (state.to_be_bytes()[0] >> 4);
+    }
+    padding.push(b'.');
+    padding
 }
 
 #[cfg(test)]
