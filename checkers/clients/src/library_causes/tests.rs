@@ -1236,6 +1236,36 @@ fn a_commit_marker_is_wrong_only_if_the_client_asked_for_an_abort() {
 }
 
 #[test]
+fn a_late_end_does_not_explain_an_end_that_the_client_asked_for() {
+    // The anomaly, how the client reported the transaction, and whether it was committed.
+    for (anomaly, reported, is_committed) in [
+        (Anomaly::G1a, OpType::Fail, true),
+        (Anomaly::LostCommit, OpType::Ok, false),
+    ] {
+        for has_asked_for_it in [true, false] {
+            let asks_to_commit = is_committed == has_asked_for_it;
+            let mut run = Run::default();
+            run.report(TXN, 1, OpType::Invoke, None)
+                .report(TXN, 1, OpType::Fail, None);
+            run.end_txn(!asks_to_commit, None)
+                .end_txn(!asks_to_commit, Some(0));
+            run.report(TXN, 2, OpType::Invoke, None)
+                .produce(2, 0, Some(0));
+            run.end_txn(asks_to_commit, Some(0))
+                .report(TXN, 2, reported, None);
+            let finding = violation(anomaly, &[2], Some(CauseKind::CommittedInLog));
+            let history = run.history();
+            let found = Analysis::new(&history, &run.timeline()).cause_of(&run.cite(finding));
+            assert_eq!(
+                found.kind == CauseKind::LateEndTxn,
+                !has_asked_for_it,
+                "{anomaly}"
+            );
+        }
+    }
+}
+
+#[test]
 fn a_commit_contradicts_an_earlier_abort_even_if_that_was_rejected() {
     const NOT_COORDINATOR: i16 = 16;
     for (is_commit, expected) in [

@@ -131,8 +131,8 @@ impl<'a> Span<'a> {
             // The marker is right, and the consumer ignored it.
             Anomaly::G1a if violation.cause.kind != CauseKind::CommittedInLog => None,
             Anomaly::TornTransaction => self.wrong_end().or_else(|| self.partial_abort(value)),
-            Anomaly::G1a => self.commit_of_aborted(),
-            Anomaly::LostCommit => self.wrong_end(),
+            Anomaly::G1a => self.unreported_end(End::Commit),
+            Anomaly::LostCommit => self.unreported_end(End::Abort),
             Anomaly::PrecommittedRead if self.has_abandoned(End::Commit) => {
                 Some(Inference::of(CauseKind::LateEndTxn))
             }
@@ -200,15 +200,19 @@ impl<'a> Span<'a> {
         })
     }
 
-    /// Explains why a transaction was committed, although the client reported it as aborted.
-    fn commit_of_aborted(&self) -> Option<Inference> {
+    /// Explains why a transaction had the `actual` end, although the client reported the other one.
+    fn unreported_end(&self, actual: End) -> Option<Inference> {
         let inference = self.wrong_end()?;
-        let has_asked_to_commit = self
+        let has_asked_for_it = self
             .requests(Api::EndTxn)
-            .any(|request| request.is_accepted() && End::Commit.is_asked_by(request));
+            .any(|request| request.is_accepted() && actual.is_asked_by(request));
         // The marker is then what the client asked for, and its report is wrong. A soak must not take that for
-        // a known bug of the broker.
-        if has_asked_to_commit && inference.kind == Some(CauseKind::WrongMarker) {
+        // a known bug of the broker or of the protocol.
+        let blames_marker = matches!(
+            inference.kind,
+            Some(CauseKind::WrongMarker | CauseKind::LateEndTxn)
+        );
+        if has_asked_for_it && blames_marker {
             return None;
         }
         Some(inference)

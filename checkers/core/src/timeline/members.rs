@@ -199,7 +199,9 @@ impl Members {
     }
 
     fn begin_close(&mut self, op: &Op) {
-        if let Some(incarnation) = self.incarnation_of(op) {
+        if let Some(incarnation) = self.incarnation_of(op)
+            && incarnation.disconnect.is_none()
+        {
             incarnation.close = Some(op.moment());
         }
     }

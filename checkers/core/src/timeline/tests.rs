@@ -132,6 +132,8 @@ fn an_incarnation_is_the_latest_until_the_next_one_connects() {
         call("disconnect", json!({"error": "broken", "is_fatal": true})),
         call("connect", json!({"incarnation": 2})),
         call("disconnect", json!(null)),
+        // It has ended already, so this is not its close.
+        call("close", json!(null)),
     ];
     let members = timeline(calls.concat()).members;
     let at = |index| members.incarnation("app-1", moment(index));
