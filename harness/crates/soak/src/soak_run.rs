@@ -95,6 +95,9 @@ pub struct SoakRun {
     /// The name of the bug of the track record that a signature matches.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub recognized: BTreeMap<Signature, String>,
+    /// The directories in `bugs` whose bug has a signature, although a new bug can have it too.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub candidates: BTreeMap<Signature, Vec<String>>,
     /// The signatures for which the client library was seen to be at fault.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub library_signatures: BTreeSet<Signature>,

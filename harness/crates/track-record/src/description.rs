@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::recognition::{Pattern, Software, Symptom, Version};
+use crate::recognition::Pattern;
 
 /// What the build script embeds of one directory in `bugs`.
 pub(crate) struct Directory {
@@ -110,12 +110,17 @@ impl Bug {
 
     /// Returns whether a soak can tell it from a new bug.
     pub fn is_recognizable(&self) -> bool {
-        !self.patterns.is_empty()
+        self.own_patterns().next().is_some()
     }
 
-    pub(crate) fn has(&self, symptom: &Symptom, tested: &[(Software, Version)]) -> bool {
-        let mut patterns = self.patterns.iter();
-        patterns.any(|pattern| pattern.matches(symptom, tested))
+    /// Returns the signatures that only this bug is known to have.
+    pub(crate) fn own_patterns(&self) -> impl Iterator<Item = &Pattern> {
+        self.patterns.iter().filter(|pattern| !pattern.shared)
+    }
+
+    /// Returns the signatures that other bugs can have too.
+    pub(crate) fn shared_patterns(&self) -> impl Iterator<Item = &Pattern> {
+        self.patterns.iter().filter(|pattern| pattern.shared)
     }
 
     fn parse(directory: &Directory, earlier: &[Bug]) -> Result<Self, String> {
@@ -164,8 +169,8 @@ impl Bug {
             let name = self.name();
             return Err(format!("bugs/{id} is called {name} too; set `name`"));
         }
-        let is_taken = |own: &Pattern| other.patterns.iter().any(|other| own.overlaps(other));
-        if self.patterns.iter().any(is_taken) {
+        let is_taken = |own: &Pattern| other.own_patterns().any(|other| own.overlaps(other));
+        if self.own_patterns().any(is_taken) {
             return Err(format!(
                 "a [[signature]] also matches bugs/{id}, so a soak could not tell the two apart"
             ));

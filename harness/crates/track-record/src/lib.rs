@@ -36,6 +36,7 @@ use std::sync::LazyLock;
 
 use self::description::Directory;
 pub use self::description::{Bug, Command, DescriptionError, Origin, Report};
+use self::recognition::Pattern;
 pub use self::recognition::{Damage, Software, Symptom, Version};
 
 /// The name and TOML text of each scenario in the directory of a bug.
@@ -62,5 +63,14 @@ pub fn recognized_as(name: &str) -> Option<&'static Bug> {
 
 /// Returns the bug that has `symptom` in one of the `tested` versions.
 pub fn recognize(symptom: &Symptom, tested: &[(Software, Version)]) -> Option<&'static Bug> {
-    bugs().ok()?.iter().find(|bug| bug.has(symptom, tested))
+    let matches = |pattern: &Pattern| pattern.matches(symptom, tested);
+    let mut all = bugs().ok()?.iter();
+    all.find(|bug| bug.own_patterns().any(matches))
+}
+
+/// Returns the bugs that have `symptom` in one of the `tested` versions, although a new bug can have it too.
+pub fn candidates(symptom: &Symptom, tested: &[(Software, Version)]) -> Vec<&'static Bug> {
+    let matches = |pattern: &Pattern| pattern.matches(symptom, tested);
+    let all = bugs().into_iter().flatten();
+    Vec::from_iter(all.filter(|bug| bug.shared_patterns().any(matches)))
 }

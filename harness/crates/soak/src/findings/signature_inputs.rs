@@ -8,7 +8,7 @@ use plimsoll_checkers::{
 };
 use plimsoll_run::{FinishedRun, Situation};
 use plimsoll_spec::options::{Acks, Options};
-use plimsoll_track_record::{Damage, Software, Symptom, Version, recognize};
+use plimsoll_track_record::{Damage, Software, Symptom, Version, candidates, recognize};
 use plimsoll_workloads::WorkloadChoice;
 
 use crate::signature::{Signature, SuspectLibrary};
@@ -112,6 +112,10 @@ impl SignatureInputs {
             }
             if let Some(bug) = recognize(&symptom, &self.tested) {
                 record.recognized.insert(signature, bug.name().to_owned());
+            }
+            for bug in candidates(&symptom, &self.tested) {
+                let ids = record.candidates.entry(signature).or_default();
+                ids.push(bug.id.to_owned());
             }
             if symptom.component == Component::Client && signature.library.is_some() {
                 record.library_signatures.insert(signature);
@@ -449,6 +453,32 @@ mod tests {
         inputs.apply_to(&mut record);
         let signature = sig("torn-transaction.txn.wrong-marker.java");
         assert_eq!(record.recognized[&signature], "KAFKA-20734");
+    }
+
+    #[test]
+    fn a_shared_signature_names_its_bug_without_making_it_known() {
+        let options = "client=confluent-kafka".parse::<Overrides>().unwrap();
+        let cause = Some(CauseKind::NeverAcknowledged);
+        let lost = violation(Anomaly::LostWrite, Component::Client, cause);
+        let library = Software::Client("confluent-kafka".parse().unwrap());
+        for (version, expected) in [("2.16.2", "confluent-kafka-go-921"), ("9.0.0", "")] {
+            let inputs = SignatureInputs {
+                tested: vec![(library, Version::parse(version).unwrap())],
+                ..SignatureInputs::from_simulation(
+                    &options.options(),
+                    Vec::new(),
+                    vec![lost.clone()],
+                )
+            };
+            let mut record = SoakRun {
+                summary: Ending::Invalid.summary(),
+                ..SoakRun::default()
+            };
+            inputs.apply_to(&mut record);
+            let ids = Vec::from_iter(record.candidates.into_values().flatten());
+            assert_eq!(ids.concat(), expected);
+            assert!(record.recognized.is_empty());
+        }
     }
 
     #[test]

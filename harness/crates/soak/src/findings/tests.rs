@@ -233,6 +233,18 @@ fn a_known_bug_stands_for_a_loss_only_if_that_has_its_cause() {
 }
 
 #[test]
+fn a_finding_that_may_be_a_bug_of_the_track_record_names_it_and_is_not_known() {
+    let signature = "lost-write.log.never-acknowledged.confluent-kafka";
+    let mut run = tiny_run(1, &[signature], &[]);
+    run.candidates = [(sig(signature), vec!["confluent-kafka-go-921".to_owned()])].into();
+    run.apply_known(&manifest());
+    let findings = findings_of([&run]);
+    assert_ne!(only(&findings).standing(), Standing::Known);
+    let fix = only(&findings).fix();
+    assert!(fix.contains("bugs/confluent-kafka-go-921"), "{fix}");
+}
+
+#[test]
 fn a_bug_of_the_track_record_fails_a_soak_only_on_request() {
     let signature = "torn-transaction.txn.late-end-txn";
     for (fails_on_known, expected) in [(false, Standing::Known), (true, Standing::Confirmed)] {

@@ -1,7 +1,8 @@
 //! Matches what a run showed against the `[[signature]]` tables of a bug.
 //!
 //! A match does not fail a soak, so a wrong one hides a new bug. Every table must therefore name a last
-//! version, and more than an anomaly.
+//! version, and more than an anomaly. A table whose symptoms other bugs can have too is marked `shared`,
+//! and hides nothing.
 
 #[cfg(test)]
 mod tests;
@@ -115,6 +116,9 @@ pub(crate) struct Pattern {
     causes: Vec<CauseKind>,
     /// The storage fault that the bug needs.
     damage: Option<Damage>,
+    /// Whether other bugs can have these symptoms too. A match then only names the bug, and fails the soak.
+    #[serde(default)]
+    pub shared: bool,
 }
 
 fn workload<'de, D: Deserializer<'de>>(deserializer: D) -> Result<WorkloadChoice, D::Error> {
