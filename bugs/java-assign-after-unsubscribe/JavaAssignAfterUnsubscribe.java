@@ -2,7 +2,7 @@
 // poll join the group, although the consumer now has a manual assignment. The controls use the classic
 // protocol, or omit both calls.
 //
-// Usage: java -cp 'KAFKA_LIBS/*' JavaAssignAfterUnsubscribe.java BOOTSTRAP
+// Usage: java -cp "$KAFKA_LIBS/*" JavaAssignAfterUnsubscribe.java BOOTSTRAP
 
 import java.time.Duration;
 import java.util.List;

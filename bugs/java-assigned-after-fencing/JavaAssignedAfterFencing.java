@@ -3,7 +3,7 @@
 // the group and another one owns it. onPartitionsLost then omits the partition, so the listener is never told to
 // release it. There is no fault. The control uses the classic protocol.
 //
-// Usage: java -cp 'KAFKA_LIBS/*' JavaAssignedAfterFencing.java BOOTSTRAP
+// Usage: java -cp "$KAFKA_LIBS/*" JavaAssignedAfterFencing.java BOOTSTRAP
 
 import java.time.Duration;
 import java.util.Collection;

@@ -4,7 +4,7 @@
 // There is no fault. The control uses the classic protocol, with which commitSync throws CommitFailedException.
 //
 // Seen with kafka-clients 4.4.0 on Kafka 4.4.0.
-// Usage: java -cp 'KAFKA_LIBS/*' JavaCommitAfterFencing.java BOOTSTRAP. Exits with 1 if the bug shows.
+// Usage: java -cp "$KAFKA_LIBS/*" JavaCommitAfterFencing.java BOOTSTRAP. Exits with 1 if the bug shows.
 
 import java.time.Duration;
 import java.util.List;

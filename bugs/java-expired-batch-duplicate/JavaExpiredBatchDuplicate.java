@@ -8,7 +8,7 @@
 // but before they have expired it. That also renumbers the next batch, whose result is unknown. With the argument
 // "pause", the process stops across that deadline, as in a long garbage collection.
 //
-// Usage: java -cp 'KAFKA_LIBS/*' JavaExpiredBatchDuplicate.java HOST PORT [pause]
+// Usage: java -cp "$KAFKA_LIBS/*" JavaExpiredBatchDuplicate.java HOST PORT [pause]
 // HOST and PORT are those that a single local broker advertises.
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;

@@ -6,7 +6,7 @@
 // The control has one request in flight.
 //
 // Seen with kafka-clients 4.4.0 on Kafka 4.4.0. The proxy understands Produce v13.
-// Usage: java -cp 'KAFKA_LIBS/*' JavaForgottenBatch.java HOST PORT, as a single local broker advertises them.
+// Usage: java -cp "$KAFKA_LIBS/*" JavaForgottenBatch.java HOST PORT, as a single local broker advertises them.
 // Exits with 1 if the bug shows.
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;

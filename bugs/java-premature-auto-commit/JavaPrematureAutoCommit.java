@@ -5,7 +5,7 @@
 // race more chances. The control uses the classic protocol.
 //
 // Seen with kafka-clients 4.2.0 and 4.4.0, but not 4.1.1.
-// Usage: java -cp 'KAFKA_LIBS/*' JavaPrematureAutoCommit.java BROKER. It exits with 1 if the bug shows.
+// Usage: java -cp "$KAFKA_LIBS/*" JavaPrematureAutoCommit.java BROKER. It exits with 1 if the bug shows.
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;

@@ -5,7 +5,7 @@
 // then throws before NetworkClient notes that the request has ended. The first two runs are controls, which
 // delete nothing or match the pattern in the client. The third shows that a rebootstrap does not help.
 //
-// Usage: java -cp 'KAFKA_LIBS/*' JavaRegexAfterDeletion.java BOOTSTRAP
+// Usage: java -cp "$KAFKA_LIBS/*" JavaRegexAfterDeletion.java BOOTSTRAP
 
 import java.time.Duration;
 import java.time.Instant;

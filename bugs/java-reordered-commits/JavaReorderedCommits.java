@@ -4,7 +4,7 @@
 // It is a race, so the program makes many attempts. The control uses the classic protocol.
 //
 // Seen with kafka-clients 3.8.0 on Kafka 4.4.0.
-// Usage: java -cp 'KAFKA_LIBS/*' JavaReorderedCommits.java BOOTSTRAP. Exits with 1 if the bug shows.
+// Usage: java -cp "$KAFKA_LIBS/*" JavaReorderedCommits.java BOOTSTRAP. Exits with 1 if the bug shows.
 
 import java.time.Duration;
 import java.util.List;

@@ -4,7 +4,7 @@
 // The only fault: a proxy holds that commit for two seconds, and closes the connection. The control lets it pass.
 //
 // Seen with kafka-clients 4.1.2 and 4.4.0 on Kafka 4.4.0.
-// Usage: java -cp 'KAFKA_LIBS/*' JavaRetriedCommitBeforeRevocation.java HOST PORT, as a single local broker advertises them.
+// Usage: java -cp "$KAFKA_LIBS/*" JavaRetriedCommitBeforeRevocation.java HOST PORT, as a single local broker advertises them.
 // Exits with 1 if the bug shows.
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;

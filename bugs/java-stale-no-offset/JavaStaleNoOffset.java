@@ -3,7 +3,7 @@
 // position in between. An application that handles the exception with a reset repeats or skips records.
 // The controls use the classic protocol, or omit the first poll.
 //
-// Usage: java -cp 'KAFKA_LIBS/*' JavaStaleNoOffset.java BOOTSTRAP
+// Usage: java -cp "$KAFKA_LIBS/*" JavaStaleNoOffset.java BOOTSTRAP
 
 import java.time.Duration;
 import java.util.List;

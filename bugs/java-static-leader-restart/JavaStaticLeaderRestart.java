@@ -4,7 +4,7 @@
 // There is no fault. In the control, the partition appears after the restart.
 //
 // Seen with kafka-clients 4.1.2 and 4.4.0 on Kafka 4.4.0, with the classic protocol.
-// Usage: java -cp 'KAFKA_LIBS/*' JavaStaticLeaderRestart.java BOOTSTRAP. Exits with 1 if the bug shows.
+// Usage: java -cp "$KAFKA_LIBS/*" JavaStaticLeaderRestart.java BOOTSTRAP. Exits with 1 if the bug shows.
 
 import java.time.Duration;
 import java.time.Instant;

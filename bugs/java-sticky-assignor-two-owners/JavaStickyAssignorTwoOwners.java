@@ -7,7 +7,7 @@
 // IllegalStateException in every rebalance instead.
 //
 // Seen with kafka-clients 4.1.2 and 4.4.0.
-// Usage: java -cp 'KAFKA_LIBS/*' JavaStickyAssignorTwoOwners.java. Needs no broker. Exits with 1 if the bug shows.
+// Usage: java -cp "$KAFKA_LIBS/*" JavaStickyAssignorTwoOwners.java. Needs no broker. Exits with 1 if the bug shows.
 
 import java.util.ArrayList;
 import java.util.HashSet;

@@ -5,7 +5,7 @@
 // The only fault: a proxy discards one Produce request, forwards the next, and closes the connection.
 // The control sends one record before that, so that the broker knows the producer.
 //
-// Usage: java -cp 'KAFKA_LIBS/*' JavaOvertakenFirstBatch.java HOST PORT, as a single local broker advertises them.
+// Usage: java -cp "$KAFKA_LIBS/*" JavaOvertakenFirstBatch.java HOST PORT, as a single local broker advertises them.
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 

@@ -17,7 +17,7 @@ from pathlib import Path
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-PARTITIONS, COMMITS, SESSION_S = 100, 5000, 12
+PARTITIONS, COMMITS, SESSION_S = 100, 14000, 12
 CLUSTER = {"bootstrap.servers": "127.0.0.1:19092", "log_level": 0}
 JAVA = ["java", "-Xmx1g", "-Dlog4j2.level=INFO", "-cp", f"{sys.argv[1]}/*"]
 SETTINGS = f"""
@@ -67,7 +67,7 @@ def fence(broker):
     after_line("controller", "because its session has timed out", lambda: broker.send_signal(signal.SIGSTOP))
     after_line("broker", "Scheduling loading of metadata from __consumer_offsets", lambda: broker.send_signal(signal.SIGCONT))
     # Lets the load read the log.
-    time.sleep(0.5)
+    time.sleep(0.2)
 
 
 try:
