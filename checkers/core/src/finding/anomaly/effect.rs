@@ -1,7 +1,5 @@
 //! The few words in which a result says what its anomalies did.
 
-use super::Anomaly;
-
 /// What happened, in one word. The variants are ordered from the most to the least severe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Effect {
@@ -26,16 +24,6 @@ impl Effect {
         Self::Reordering,
         Self::Anomaly,
     ];
-
-    /// Returns the effect of a finding of `anomaly`.
-    pub fn of(anomaly: Anomaly) -> Self {
-        anomaly.row().effect
-    }
-
-    /// Returns the most severe effect of `anomalies`.
-    pub fn worst(anomalies: &[Anomaly]) -> Option<Self> {
-        anomalies.iter().copied().map(Self::of).min()
-    }
 
     /// Returns the word in reports and in JSON.
     pub fn name(self) -> &'static str {

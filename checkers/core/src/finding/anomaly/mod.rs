@@ -155,6 +155,26 @@ impl Anomaly {
     }
 }
 
+impl Effect {
+    /// Returns the effect of a finding of `anomaly`.
+    pub fn of(anomaly: Anomaly) -> Self {
+        anomaly.row().effect
+    }
+
+    /// Returns the most severe effect of `anomalies`.
+    pub fn worst(anomalies: &[Anomaly]) -> Option<Self> {
+        anomalies.iter().copied().map(Self::of).min()
+    }
+}
+
+impl Property {
+    /// Returns the anomalies that have it, in the order of the table.
+    pub fn anomalies(self) -> impl Iterator<Item = Anomaly> {
+        let all = Anomaly::ROWS.iter().copied();
+        all.filter(move |anomaly| anomaly.has(self))
+    }
+}
+
 impl Family {
     /// Returns its anomalies in the order of the table.
     pub fn anomalies(self) -> impl Iterator<Item = Anomaly> {

@@ -1,7 +1,5 @@
 //! What checkers, reports and soaks need to know about an anomaly in order to treat it correctly.
 
-use super::Anomaly;
-
 /// Something that is true of some anomalies. Each row of the table lists its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Property {
@@ -47,12 +45,4 @@ pub enum Property {
     NoRecovery,
     /// A group does not consume a partition. One bug can show as any of these anomalies.
     Unconsumed,
-}
-
-impl Property {
-    /// Returns the anomalies that have it, in the order of the table.
-    pub fn anomalies(self) -> impl Iterator<Item = Anomaly> {
-        let all = Anomaly::ROWS.iter().copied();
-        all.filter(move |anomaly| anomaly.has(self))
-    }
 }
