@@ -79,10 +79,8 @@ fn the_verified_changes_make_the_whole_audit_pass() {
     let read =
         |name: &str| fs::read_to_string(sandbox.path().join("first/latest").join(name)).unwrap();
     assert_eq!(first["result"], "loss-permitted");
-    let tested = with_validity(&first, true).len() + 2;
-    assert!(tested >= 14, "{first:#}");
     for part in [
-        &format!("Loss, permitted: 2 of {tested} tested incidents lost acknowledged records."),
+        "Loss, permitted: 2 of 14 tested incidents lost acknowledged records.",
         "For power-outage, set flush.messages=1 (verified)",
         "power-outage: needs flush.messages=1 (verified)",
     ] {
@@ -119,7 +117,7 @@ fn the_verified_changes_make_the_whole_audit_pass() {
         &format!("{SIMULATED} --seed 2 --elr --flush batch --skip coordinator-loss"),
         0,
     );
-    assert_eq!(with_validity(&fixed, true).len(), tested);
+    assert_eq!(with_validity(&fixed, true).len(), 14);
 }
 
 #[test]

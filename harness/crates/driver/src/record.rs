@@ -55,7 +55,7 @@ impl<K> RunRecord<K> {
 /// Returns what the log keeps of `run`, as an audit or a comparison reads it.
 pub fn for_log(mut run: FinishedRun) -> FinishedRun {
     // The verdict and the examples can be large, and the run's directory has them.
-    (run.verdict, run.examples) = Default::default();
+    (run.verdict, run.examples, run.narrative) = Default::default();
     // The campaign's directory may move. A record has a relative path instead.
     run.dir.clear();
     // Latency during an incident mostly reflects the length of the fault, so keep that of the

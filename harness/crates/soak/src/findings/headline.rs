@@ -74,14 +74,14 @@ impl FindingGroup {
                 bug.name()
             );
         }
-        if let Some(ids) = self.first.candidates.get(&self.signature) {
+        let is_due_to_settings = self.is_permitted_loss() || self.first.fails_only_strict;
+        if !is_due_to_settings && let Some(ids) = self.first.candidates.get(&self.signature) {
             let directories = Vec::from_iter(ids.iter().map(|id| format!("bugs/{id}")));
             return format!(
                 "This may be a bug of plimsoll's track record, although others look the same. Compare it with {}, and accept it if it is that bug. Otherwise report it, with the scenario that repeats it.",
                 directories.join(" or ")
             );
         }
-        let is_due_to_settings = self.is_permitted_loss() || self.first.fails_only_strict;
         if is_due_to_settings && !self.losses.is_empty() {
             return self.losses.fix();
         }

@@ -242,6 +242,11 @@ fn a_finding_that_may_be_a_bug_of_the_track_record_names_it_and_is_not_known() {
     assert_ne!(only(&findings).standing(), Standing::Known);
     let fix = only(&findings).fix();
     assert!(fix.contains("bugs/confluent-kafka-go-921"), "{fix}");
+
+    // What the settings permit needs other settings, and no bug report.
+    run.fails_only_strict = true;
+    let fix = only(&findings_of([&run])).fix();
+    assert!(!fix.contains("bugs/"), "{fix}");
 }
 
 #[test]
