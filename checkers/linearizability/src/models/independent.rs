@@ -115,8 +115,8 @@ pub(super) fn check_each_key(
             Validity::Valid => {}
             Validity::Invalid => failed.push(name),
             Validity::Unknown => {
-                let reason = verdict.reason().unwrap_or_default().to_owned();
-                unknown.push(Reason::InconclusiveKey { key: name, reason });
+                let missing = verdict.reason().unwrap_or_default().to_owned();
+                unknown.push(Reason::OnKey { key: name, missing });
             }
         }
         all.counts.add(&verdict.counts);

@@ -24,7 +24,11 @@ pub(crate) fn suite(
     let skipped = result.skipped.iter().map(|name| TestCase {
         class: "audit".to_owned(),
         name: (*name).to_owned(),
-        result: TestResult::Skipped("Skipped: left out with --skip or --incident".to_owned()),
+        result: TestResult {
+            outcome: Outcome::NotApplicable,
+            fails: false,
+            message: "Skipped: left out with --skip or --incident".to_owned(),
+        },
         ..TestCase::default()
     });
     let mut cases = Vec::from_iter(cases.chain(skipped));
@@ -35,14 +39,14 @@ pub(crate) fn suite(
     cases.extend(without_faults.take(1).map(|finding| TestCase {
         class: "audit".to_owned(),
         name: NO_FAULT.to_owned(),
-        result: TestResult::Failed(message(finding.outcome(), &finding.example.message)),
+        result: TestResult::new(finding.outcome(), true, &finding.example.message),
         ..TestCase::default()
     }));
     if result.count(None) == result.incidents.len() as u64 {
         cases.push(TestCase {
             class: "audit".to_owned(),
             name: "an incident was tested".to_owned(),
-            result: TestResult::Error(message(Outcome::Inconclusive, "no incident applies")),
+            result: TestResult::new(Outcome::Inconclusive, true, "no incident applies"),
             ..TestCase::default()
         });
     }
@@ -58,21 +62,24 @@ pub(crate) fn suite(
     }
 }
 
-fn message(outcome: Outcome, reason: &str) -> String {
-    format!("{}: {reason}", outcome.label())
-}
-
 fn test_result(manifest: &AuditManifest, incident: &IncidentResult) -> TestResult {
-    let labeled = |reason: String| join([capitalize(&incident.label()), reason], ": ");
+    let result = |outcome, fails, reason: String| TestResult {
+        outcome,
+        fails,
+        message: join([capitalize(&incident.label()), reason], ": "),
+    };
+    let summary = &incident.summary;
     if incident.fails_audit {
-        return TestResult::Failed(labeled(incident.reasons()));
+        return result(summary.result, true, incident.reasons());
     }
-    match manifest.coverage(&incident.summary) {
-        Coverage::Exercised if incident.summary.is_valid() => TestResult::Passed,
-        Coverage::Exercised | Coverage::NotApplicable => {
-            TestResult::Skipped(labeled(incident.reasons()))
+    match manifest.coverage(summary) {
+        Coverage::NotTested(reason) => result(Outcome::Inconclusive, true, reason.to_string()),
+        // It failed as it did in the baseline.
+        Coverage::Exercised if summary.is_invalid() => {
+            result(Outcome::KnownFindings, false, incident.reasons())
         }
-        Coverage::NotTested(reason) => TestResult::Error(labeled(reason.to_string())),
+        Coverage::Exercised => result(summary.result, false, incident.reasons()),
+        Coverage::NotApplicable => result(Outcome::NotApplicable, false, incident.reasons()),
     }
 }
 

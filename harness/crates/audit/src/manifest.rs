@@ -13,7 +13,7 @@ use super::defaults::incident_defaults;
 use super::run_key::{AuditRecord, RunKey};
 use super::summary::IncidentSummary;
 use super::thresholds::Thresholds;
-use plimsoll_driver::{CampaignDir, Header, Identity, Manifest};
+use plimsoll_driver::{CampaignDir, Header, Identity, Manifest, Resumable, index_entry};
 
 const NO_OFFSETS_TOPIC: &str = "no consumer group can work on this cluster, because the default \
     offsets.topic.replication.factor needs three brokers; set it to the number of brokers";
@@ -162,11 +162,22 @@ impl AuditManifest {
 
 impl Manifest for AuditManifest {
     const COMMAND: &str = "audit";
-    type Record = AuditRecord;
 
     fn header(&self) -> &Header {
         &self.header
     }
+
+    fn systems(&self) -> Vec<Option<String>> {
+        vec![self.overrides.get(Key::System).map(Setting::text)]
+    }
+
+    fn settings(&self) -> String {
+        index_entry::settings(&self.overrides.clone().with(Setting::Seed(self.seed)))
+    }
+}
+
+impl Resumable for AuditManifest {
+    type Record = AuditRecord;
 
     fn header_mut(&mut self) -> &mut Header {
         &mut self.header

@@ -27,8 +27,8 @@ mod classification;
 mod conclusion;
 mod description;
 mod figures;
-mod index;
 mod latency;
+mod manifest;
 mod options;
 mod output;
 mod report;
@@ -42,11 +42,11 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::RunDir;
 
 use self::conclusion::CapConclusion;
-pub use self::index::index_entry;
+pub use self::manifest::CapManifest;
 pub use self::options::CapOptions;
 pub use self::rows::Scheme;
 use self::run::RowResult;
-use plimsoll_driver::{interrupt_flag, reserve_page};
+use plimsoll_driver::{Manifest, interrupt_flag, reserve_page};
 
 /// Runs every row and writes the reports.
 ///
@@ -59,21 +59,24 @@ pub fn run(options: &CapOptions) -> anyhow::Result<Exit> {
     reserve_page(dir.path(), "cap")?;
     let interrupted = interrupt_flag("cap")?;
     let rows = rows::rows(&options.schemes, &options.systems);
+    let mut manifest = CapManifest::new(options, &rows);
+    manifest.write(dir.path())?;
     let conclude = |runs, noun| CapConclusion::new(runs, noun, interrupted.load(Ordering::Relaxed));
-    let (headline, conclusion) = if options.rtt_ms.is_empty() {
+    let conclusion = if options.rtt_ms.is_empty() {
         let results = run::run_partitions(options, &rows, dir.path(), &interrupted)?;
         let conclusion = conclude(
             Vec::from_iter(results.iter().map(RowResult::named)),
             "scheme",
         );
-        let headline = output::publish_partitions(options, dir.path(), &results, &conclusion)?;
-        (headline, conclusion)
+        output::publish_partitions(options, dir.path(), &results, &conclusion)?;
+        conclusion
     } else {
         let (curves, runs) = latency::measure(options, &rows, dir.path(), &interrupted)?;
         let conclusion = conclude(runs, "run");
-        let headline = output::publish_latency(options, dir.path(), &rows, &curves, &conclusion)?;
-        (headline, conclusion)
+        output::publish_latency(options, dir.path(), &rows, &curves, &conclusion)?;
+        conclusion
     };
-    index::save(dir.path(), options, &rows, conclusion.outcome, headline);
+    manifest.header.finished = !interrupted.load(Ordering::Relaxed);
+    manifest.write(dir.path())?;
     Ok(conclusion.exit)
 }

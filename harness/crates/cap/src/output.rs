@@ -15,13 +15,13 @@ use super::rows::{Row, wrappable};
 use super::run::{RowResult, command};
 use plimsoll_driver::publish;
 
-/// Reports how each row behaved during the network partitions. Returns the headline.
+/// Reports how each row behaved during the network partitions.
 pub(crate) fn publish_partitions(
     options: &CapOptions,
     dir: &Path,
     results: &[RowResult],
     conclusion: &CapConclusion,
-) -> anyhow::Result<String> {
+) -> anyhow::Result<()> {
     let rows = Vec::from_iter(results.iter().map(|result| result.row.clone()));
     let mut document = report::partitions::document(results, dir);
     document
@@ -31,14 +31,14 @@ pub(crate) fn publish_partitions(
     publish_with_result(options, dir, conclusion, document, json)
 }
 
-/// Reports each row's latency by round-trip time. Returns the headline.
+/// Reports each row's latency by round-trip time.
 pub(crate) fn publish_latency(
     options: &CapOptions,
     dir: &Path,
     rows: &[Row],
     curves: &[Curve],
     conclusion: &CapConclusion,
-) -> anyhow::Result<String> {
+) -> anyhow::Result<()> {
     let scenario = format!("rtt-{}ms.toml", options.rtt_ms.iter().max().unwrap_or(&0));
     let mut document = report::latency::document(curves);
     document.sections.push(report::terms::schemes(rows));
@@ -53,11 +53,10 @@ fn publish_with_result(
     conclusion: &CapConclusion,
     mut document: Document,
     mut json: Value,
-) -> anyhow::Result<String> {
+) -> anyhow::Result<()> {
     conclusion.add_to(&mut document.headline);
-    let headline = document.headline.text.clone();
     json["result"] = json!(conclusion.outcome);
-    json["headline"] = json!(headline);
+    json["headline"] = json!(document.headline.text);
     let blocks = document.sections.iter().flat_map(|section| &section.blocks);
     let mut blocks = document.summary.iter().chain(blocks);
     let main_table = blocks.find(|block| matches!(block, Block::Table(_)));
@@ -73,8 +72,7 @@ fn publish_with_result(
         brief,
         &json,
         options.test.format,
-    )?;
-    Ok(headline)
+    )
 }
 
 fn commands(options: &CapOptions, rows: &[Row], scenario: &str) -> Section {

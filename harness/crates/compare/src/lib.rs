@@ -33,7 +33,6 @@ mod caveats;
 mod comparison;
 mod conclusion;
 mod exercised;
-mod index;
 mod intervals;
 mod labels;
 mod layouts;
@@ -62,7 +61,6 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_spec::options::{Key, Matrix};
 
 use self::comparison::{Comparison, varies_compose_sites};
-pub use self::index::index_entry;
 use self::manifest::CompareDir;
 pub use self::manifest::CompareManifest;
 pub use self::merge::merge;

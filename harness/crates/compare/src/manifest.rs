@@ -6,7 +6,7 @@ use plimsoll_spec::options::{Key, Matrix};
 use serde::{Deserialize, Serialize};
 
 use plimsoll_driver::record::RunRecord;
-use plimsoll_driver::{CampaignDir, Header, Identity, Manifest};
+use plimsoll_driver::{CampaignDir, Header, Identity, Manifest, Resumable};
 
 pub(crate) type CompareDir = CampaignDir<CompareManifest>;
 
@@ -74,11 +74,32 @@ impl CompareManifest {
 
 impl Manifest for CompareManifest {
     const COMMAND: &str = "compare";
-    type Record = CompareRecord;
 
     fn header(&self) -> &Header {
         &self.header
     }
+
+    fn systems(&self) -> Vec<Option<String>> {
+        let systems = self.matrix.values(Key::System);
+        let systems = Vec::from_iter(systems.map(|system| Some(system.text())));
+        if systems.is_empty() {
+            vec![None]
+        } else {
+            systems
+        }
+    }
+
+    fn settings(&self) -> String {
+        let shown = Self {
+            matrix: self.matrix.clone().without(&[Key::System, Key::Format]),
+            ..self.clone()
+        };
+        shown.arguments()
+    }
+}
+
+impl Resumable for CompareManifest {
+    type Record = CompareRecord;
 
     fn header_mut(&mut self) -> &mut Header {
         &mut self.header

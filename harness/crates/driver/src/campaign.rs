@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::directory::{CampaignDir, resume_command};
 use super::interrupt::interrupt_flag;
-use super::manifest::Manifest;
+use super::manifest::Resumable;
 use super::output::reserve_page;
 use super::progress::Pace;
 use super::queue::{self, RunPlan};
@@ -19,7 +19,7 @@ pub struct Campaign<M> {
     pub interrupted: Arc<AtomicBool>,
 }
 
-impl<M: Manifest> Campaign<M> {
+impl<M: Resumable> Campaign<M> {
     /// Announces the campaign in `dir`, which may be new or resumed, and starts to handle signals.
     ///
     /// # Errors
@@ -44,7 +44,7 @@ impl<M: Manifest> Campaign<M> {
     pub fn execute<P>(&self, plan: &P, pace: Pace) -> anyhow::Result<Vec<RunRecord<P::Key>>>
     where
         P: RunPlan,
-        M: Manifest<Record = RunRecord<P::Key>> + Sync,
+        M: Resumable<Record = RunRecord<P::Key>> + Sync,
     {
         let records = queue::execute(plan, &self.dir, pace, &self.interrupted)?;
         if self.is_interrupted() {

@@ -18,7 +18,7 @@ use plimsoll_spec::options::shell_quote;
 use serde::de::DeserializeOwned;
 
 use super::files::entries;
-use super::manifest::Manifest;
+use super::manifest::Resumable;
 
 /// The file name of the run log.
 pub const LOG_FILE: &str = "runs.jsonl";
@@ -33,7 +33,7 @@ pub struct CampaignDir<M> {
     _lock: File,
 }
 
-impl<M: Manifest> CampaignDir<M> {
+impl<M: Resumable> CampaignDir<M> {
     /// Starts a campaign in `path`, which is in a results directory and must not contain one already.
     ///
     /// # Errors
@@ -166,7 +166,7 @@ impl<M: Manifest> CampaignDir<M> {
 }
 
 /// Returns the shell command that continues the campaign in `dir`.
-pub fn resume_command<M: Manifest>(dir: &Path) -> String {
+pub fn resume_command<M: Resumable>(dir: &Path) -> String {
     let program = &Invocation::current().program;
     let dir = shell_quote(&dir.to_string_lossy());
     format!("{program} {} --resume {dir}", M::COMMAND)
@@ -192,7 +192,7 @@ fn open_append(path: &Path) -> anyhow::Result<File> {
 ///
 /// # Errors
 /// If the run log cannot be read or parsed.
-pub fn read_log<M: Manifest>(dir: &Path) -> anyhow::Result<Vec<M::Record>> {
+pub fn read_log<M: Resumable>(dir: &Path) -> anyhow::Result<Vec<M::Record>> {
     let path = dir.join(LOG_FILE);
     parse_log(&read_complete_lines(&path)?).with_context(|| format!("parsing {}", path.display()))
 }
@@ -223,17 +223,26 @@ fn read_complete_lines(path: &Path) -> anyhow::Result<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::manifest::{Header, Identity};
+    use super::super::manifest::{Header, Identity, Manifest};
     use super::super::merge::Shards;
     use super::*;
     use crate::Shard;
 
     impl Manifest for Header {
         const COMMAND: &str = "sample";
-        type Record = Option<String>;
         fn header(&self) -> &Header {
             self
         }
+        fn systems(&self) -> Vec<Option<String>> {
+            Vec::new()
+        }
+        fn settings(&self) -> String {
+            String::new()
+        }
+    }
+
+    impl Resumable for Header {
+        type Record = Option<String>;
         fn header_mut(&mut self) -> &mut Header {
             self
         }

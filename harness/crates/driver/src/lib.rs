@@ -27,7 +27,7 @@
 //! differ only in their incident, topic and client settings share a cluster, until a verdict is not valid.
 //!
 //! A soak has no fixed plan, so it implements the more general [`Strategy`]. `cap` and `shrink` run fixed
-//! lists and keep no log, so they cannot be resumed or sharded. `soak --simulate` and `shrink` use a
+//! lists and keep no log, so they are not [`Resumable`]. `soak --simulate` and `shrink` use a
 //! [`SimulatedTest`] in memory instead of a child.
 //!
 //! # Where to look
@@ -74,7 +74,7 @@ pub use self::child::{ChildRun, run_child};
 pub use self::directory::{CampaignDir, LOG_FILE, parse_log, read_log, resume_command};
 pub use self::files::{check_writable, entries, read_json, read_text};
 pub use self::interrupt::interrupt_flag;
-pub use self::manifest::{Header, Identity, Manifest, millis};
+pub use self::manifest::{Header, Identity, Manifest, Resumable, millis};
 pub use self::merge::Shards;
 pub use self::output::{Medium, exit_code, print_json, print_result, publish, reserve_page};
 pub use self::pool::Strategy;

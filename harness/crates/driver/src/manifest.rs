@@ -97,26 +97,21 @@ fn version(incidents: &[(&str, &str)]) -> String {
 /// The names and values of the parameters on which all shards of a campaign must agree.
 pub type Identity = Vec<(&'static str, String)>;
 
-/// The parameters of a campaign. Together with the run log, they determine its whole state.
+/// The parameters of a campaign.
 ///
 /// `path` is always the campaign's directory.
 pub trait Manifest: Clone + Serialize + DeserializeOwned {
     /// The subcommand that writes this manifest.
     const COMMAND: &str;
-    /// One line of the run log.
-    type Record: Serialize + DeserializeOwned;
 
     /// Returns the fields that every manifest has.
     fn header(&self) -> &Header;
 
-    /// Like [`Self::header`], for changing them.
-    fn header_mut(&mut self) -> &mut Header;
+    /// Returns the values of `--system` in the campaign's runs. `None` is the default.
+    fn systems(&self) -> Vec<Option<String>>;
 
-    /// Returns the parameters on which all shards must agree.
-    fn identity(&self) -> Identity;
-
-    /// Returns the record's run directory, which is relative to the campaign directory.
-    fn run_dir(record: &mut Self::Record) -> Option<&mut String>;
+    /// Returns the other options that tell this campaign from others, for the results index.
+    fn settings(&self) -> String;
 
     /// Returns the location of the manifest.
     fn file(path: &Path) -> PathBuf {
@@ -146,6 +141,22 @@ pub trait Manifest: Clone + Serialize + DeserializeOwned {
         let text = serde_json::to_string_pretty(self)? + "\n";
         Ok(replace(&Self::file(path), text.as_bytes())?)
     }
+}
+
+/// The manifest of a campaign that has a run log. The two determine the campaign's whole state, so it can
+/// be resumed, and its shards can be merged.
+pub trait Resumable: Manifest {
+    /// One line of the run log.
+    type Record: Serialize + DeserializeOwned;
+
+    /// Like [`Manifest::header`], for changing the fields.
+    fn header_mut(&mut self) -> &mut Header;
+
+    /// Returns the parameters on which all shards must agree.
+    fn identity(&self) -> Identity;
+
+    /// Returns the record's run directory, which is relative to the campaign directory.
+    fn run_dir(record: &mut Self::Record) -> Option<&mut String>;
 
     /// Returns the file that a process locks while it runs the campaign.
     fn lock_file(path: &Path) -> PathBuf {

@@ -8,7 +8,7 @@ use anyhow::{Context, ensure};
 use plimsoll_engine::usage::UsageError;
 
 use super::directory::read_log;
-use super::manifest::{Header, Identity, Manifest};
+use super::manifest::{Header, Identity, Resumable};
 use super::shard::Shard;
 
 /// The maximum number of shards listed in a message.
@@ -32,7 +32,7 @@ pub struct Shards<M> {
     pub merged: M,
 }
 
-impl<M: Manifest> StoredShard<M> {
+impl<M: Resumable> StoredShard<M> {
     fn new(path: &Path, manifest: M) -> anyhow::Result<Self> {
         let mut header = manifest.header().clone();
         header.finished &= !M::is_running(path);
@@ -76,7 +76,7 @@ impl<M: Manifest> StoredShard<M> {
     }
 }
 
-impl<M: Manifest> Shards<M> {
+impl<M: Resumable> Shards<M> {
     /// Loads the shards at `paths`. Duplicate or mismatched shards are a usage error.
     ///
     /// # Errors

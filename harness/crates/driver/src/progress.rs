@@ -12,7 +12,7 @@ use plimsoll_console::progress::{self, Activity};
 use plimsoll_console::text::text_if;
 
 use super::directory::read_log;
-use super::manifest::Manifest;
+use super::manifest::Resumable;
 use super::record::RunRecord;
 
 /// How fast, and for how long, a campaign executes its runs.
@@ -226,7 +226,7 @@ impl Snapshot {
     ///
     /// # Errors
     /// If its manifest or its run log cannot be read.
-    pub fn read<M: Manifest>(
+    pub fn read<M: Resumable>(
         dir: &Path,
         summarize: impl FnOnce(&M, &[M::Record]) -> anyhow::Result<LogSummary>,
     ) -> anyhow::Result<Self> {

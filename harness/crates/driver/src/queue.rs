@@ -12,7 +12,7 @@ use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::Key;
 
 use super::directory::CampaignDir;
-use super::manifest::{Manifest, millis};
+use super::manifest::{Resumable, millis};
 use super::pool::{Pool, Strategy};
 use super::progress::{self, Pace, PlanProgress};
 use super::record::{RunRecord, for_log};
@@ -63,7 +63,7 @@ pub(super) fn execute<P, M>(
 ) -> anyhow::Result<Vec<RunRecord<P::Key>>>
 where
     P: RunPlan,
-    M: Manifest<Record = RunRecord<P::Key>> + Sync,
+    M: Resumable<Record = RunRecord<P::Key>> + Sync,
 {
     let mut queue = Queue {
         plan,
@@ -155,7 +155,7 @@ struct Queue<'a, P: RunPlan, M> {
 impl<P, M> Strategy for Queue<'_, P, M>
 where
     P: RunPlan,
-    M: Manifest<Record = RunRecord<P::Key>> + Sync,
+    M: Resumable<Record = RunRecord<P::Key>> + Sync,
 {
     type Job = Series<P::Key>;
     type Output = SeriesEvent<P::Key>;
@@ -214,7 +214,7 @@ where
 impl<P, M> Queue<'_, P, M>
 where
     P: RunPlan,
-    M: Manifest<Record = RunRecord<P::Key>>,
+    M: Resumable<Record = RunRecord<P::Key>>,
 {
     /// Logs the missing runs that are refused before any cluster has started.
     fn log_refused_runs(&mut self) -> anyhow::Result<()> {

@@ -100,6 +100,9 @@ impl Default for RunSummary {
 }
 
 impl RunSummary {
+    /// The file of a run directory that has the summary.
+    pub const FILE: &str = "summary.json";
+
     /// Summarizes `verdict`. It lacks what only the history shows: the figures, the sites and the records at
     /// risk. [`RunReport::summary`](crate::RunReport::summary) has those too.
     pub fn of_verdict(verdict: &AnyVerdict, result: Outcome) -> Self {

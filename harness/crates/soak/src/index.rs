@@ -1,15 +1,14 @@
-//! Describes a soak for the results index, from its manifest and `summary.json`.
+//! Adds a soak's point of the trend to its entry in the results index.
 
 use std::path::Path;
 
 use plimsoll_report::index::{Entry, TrendPoint};
-use plimsoll_spec::options::{Key, Setting};
 use serde::Deserialize;
 
 use super::ledger::Outcomes;
 use super::manifest::SoakManifest;
-use plimsoll_driver::index_entry::{StoredHeadline, first_existing, system_names};
-use plimsoll_driver::read_json;
+use plimsoll_driver::index_entry::campaign_entry;
+use plimsoll_driver::{Manifest, read_json};
 
 /// The figures of the trend.
 #[derive(Default, Deserialize)]
@@ -24,52 +23,38 @@ struct StoredConfiguration {
     writes_unavailable_ms_max: Option<u64>,
 }
 
-/// Describes the soak in `dir` for the index of a results directory.
+/// Describes the result in `dir` for the index, or returns `None` if it is not a soak.
 ///
 /// # Errors
 /// If its files cannot be read.
-pub fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<Entry> {
-    let tests = manifest.to_suite().unwrap_or_default();
-    let header = manifest.header;
-    let suite = manifest.suite;
-    let options = manifest.options;
-    let file = dir.join("summary.json");
-    let (outcome, headline) = StoredHeadline::describe(read_json(&file)?, header.finished);
-    let summary: StoredSummary = read_json(&file)?.unwrap_or_default();
-    let title = if tests.title.is_empty() {
-        &suite
-    } else {
-        &tests.title
+pub fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
+    let Some(mut entry) = campaign_entry::<SoakManifest>(dir)? else {
+        return Ok(None);
     };
-    let systems = tests
-        .configurations
-        .iter()
-        .map(|configuration| configuration.overrides.get(Key::System).map(Setting::text));
-    let outcomes = summary.outcomes;
+    let manifest = SoakManifest::read(dir)?;
+    // The runs of a shard count in the merged soak.
+    if manifest.header.shard.is_whole() {
+        let summary = read_json(&dir.join("summary.json"))?.unwrap_or_default();
+        entry.trend = Some(trend_point(manifest, &summary));
+    }
+    Ok(Some(entry))
+}
+
+fn trend_point(manifest: SoakManifest, summary: &StoredSummary) -> TrendPoint {
+    let title = manifest.to_suite().unwrap_or_default().title;
+    let outcomes = &summary.outcomes;
     let configurations = summary.configurations.iter();
-    let point = TrendPoint {
-        suite: title.clone(),
+    TrendPoint {
+        suite: if title.is_empty() {
+            manifest.suite
+        } else {
+            title
+        },
         valid: outcomes.valid,
         invalid: outcomes.invalid,
         inconclusive: outcomes.unknown.saturating_add(outcomes.harness_failures),
         outage_ms_max: configurations
             .filter_map(|configuration| configuration.writes_unavailable_ms_max)
             .max(),
-    };
-    Ok(Entry {
-        link: first_existing(dir, &["summary.html", "summary.md"]),
-        outcome,
-        system: system_names(systems),
-        settings: format!(
-            "suite {suite}, seed {}{}{}",
-            manifest.seed,
-            header.shard.label_suffix(),
-            options.without(&[Key::System]).flags()
-        ),
-        summary: headline,
-        // The runs of a shard count in the merged soak.
-        trend: header.shard.is_whole().then_some(point),
-        started: header.started_utc,
-        ..Entry::default()
-    })
+    }
 }

@@ -1,8 +1,8 @@
 //! Converts a soak's results to JUnit test suites: one per configuration, and one each for the findings,
 //! the canaries and the soak as a whole.
 //!
-//! A configuration's runs without a violation share one test case. A confirmed violation or a missed canary is a
-//! failure, an inconclusive run is skipped, and a harness failure is an error.
+//! A configuration's runs without a violation share one test case. A confirmed violation, a missed canary
+//! and a harness failure fail the soak. A single inconclusive run does not.
 
 use std::time::Duration;
 
@@ -53,20 +53,20 @@ fn error_case(headline: &Headline) -> TestCase {
     TestCase {
         class: "soak".into(),
         name: "the soak is complete and conclusive".into(),
-        result: TestResult::Error(join([&headline.title(), &headline.cause], " ")),
+        result: TestResult {
+            outcome: Outcome::Inconclusive,
+            fails: true,
+            message: join([&headline.title(), &headline.cause], " "),
+        },
         ..TestCase::default()
     }
 }
 
-/// A finding that does not fail the soak is skipped.
 fn finding_case(finding: &FindingGroup) -> TestCase {
-    let message = format!("{}: {}", finding.outcome().label(), finding.title());
-    let result = match finding.standing() {
-        Standing::Confirmed => TestResult::Failed,
-        _ => TestResult::Skipped,
-    };
+    let is_confirmed = finding.standing() == Standing::Confirmed;
+    let result = TestResult::new(finding.outcome(), is_confirmed, &finding.title());
     let output = [
-        message.clone(),
+        result.message.clone(),
         finding.name.clone(),
         finding.standing_note(),
         finding.sentence(),
@@ -77,7 +77,7 @@ fn finding_case(finding: &FindingGroup) -> TestCase {
     TestCase {
         class: finding.name.clone(),
         name: finding.title(),
-        result: result(message),
+        result,
         output: join(output, "\n"),
         ..TestCase::default()
     }
@@ -119,22 +119,14 @@ fn run_case(record: &SoakRun, ledger: &Ledger) -> TestCase {
         || findings
             .iter()
             .any(|finding| finding.standing() == Standing::Confirmed);
-    let result = if record.has_new_violation() && is_confirmed {
-        TestResult::Failed
-    } else if record.is_harness_failure() {
-        TestResult::Error
-    } else {
-        TestResult::Skipped
-    };
+    let fails = record.has_new_violation() && is_confirmed || record.is_harness_failure();
     let dir = record.dir.as_deref().unwrap_or("not retained");
-    let label = record.result.label();
-    let message = join([label.as_str(), record.main_reason()], ": ");
-    let reason = join([label, record.full_reason()], ": ");
+    let reason = join([record.result.label(), record.full_reason()], ": ");
     TestCase {
         class: record.configuration.clone(),
         name: format!("run {}, seed {}", record.nth, record.seed),
         duration: Some(Duration::from_millis(record.wall_ms)),
-        result: result(message),
+        result: TestResult::new(record.result, fails, record.main_reason()),
         failure_type: None,
         output: format!("{reason}\nRepeat: {}\nFiles: {dir}", record.replay),
     }
@@ -146,14 +138,14 @@ fn canary_case(canary: &CanaryTally) -> Option<TestCase> {
         (0, 0) => return None,
         (caught, 0) => (
             format!("{bug} caught {}", counted(caught, "time")),
-            TestResult::Passed,
+            TestResult::default(),
         ),
         (_, missed) => {
             let times = counted(missed, "time");
             let runs = counted(canary.runs_allowed.into(), "run");
-            let label = Outcome::CanaryMissed.label();
-            let reason = format!("{label}: {bug} was not caught within {runs}, {times}");
-            (bug.clone(), TestResult::Failed(reason))
+            let reason = format!("{bug} was not caught within {runs}, {times}");
+            let result = TestResult::new(Outcome::CanaryMissed, true, &reason);
+            (bug.clone(), result)
         }
     };
     Some(TestCase {

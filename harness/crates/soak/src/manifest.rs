@@ -19,7 +19,7 @@ use super::record::Record;
 
 use super::suite::Suite;
 use plimsoll_driver::Shard;
-use plimsoll_driver::{CampaignDir, Header, Identity, Manifest, default_jobs, millis};
+use plimsoll_driver::{CampaignDir, Header, Identity, Manifest, Resumable, default_jobs, millis};
 
 const TIME_LIMIT_MS_DEFAULT: u64 = 3_600_000;
 /// The time limit of a soak that is bounded only by `--runs`: 136 years.
@@ -339,11 +339,32 @@ impl SoakManifest {
 
 impl Manifest for SoakManifest {
     const COMMAND: &str = "soak";
-    type Record = Record;
 
     fn header(&self) -> &Header {
         &self.header
     }
+
+    fn systems(&self) -> Vec<Option<String>> {
+        let configurations = self.to_suite().unwrap_or_default().configurations;
+        let systems = configurations
+            .iter()
+            .map(|each| each.overrides.get(Key::System));
+        systems.map(|system| system.map(Setting::text)).collect()
+    }
+
+    fn settings(&self) -> String {
+        format!(
+            "suite {}, seed {}{}{}",
+            self.suite,
+            self.seed,
+            self.header.shard.label_suffix(),
+            self.options.clone().without(&[Key::System]).flags()
+        )
+    }
+}
+
+impl Resumable for SoakManifest {
+    type Record = Record;
 
     fn header_mut(&mut self) -> &mut Header {
         &mut self.header

@@ -251,9 +251,8 @@ reasons! {
         => "the search gave up before it found a linearization; {by_sums}, and no two reads contradict each other";
     KeysOutOfBudget { steps: u64, undecided: usize, keys: usize }
         => "the search budget ran out after {steps} steps with {undecided} of {keys} keys unchecked; raise it, or check a shorter history";
-    OnKey { key: String, reason: Box<Reason> } => "on key {key}, {reason}";
     InconclusiveKeys { count: usize, first: Box<Reason> }
-        => "{count} keys are inconclusive, starting with {first}";
+        => "{count} keys are inconclusive; {first}";
     ViolationTooLarge
         => "a likely violation involves too many operations to be confirmed; test again with fewer clients or a shorter run";
 
@@ -274,7 +273,7 @@ reasons! {
 
     // Parts of a verdict that have a verdict of their own.
     InOutputTopic { topic: String, missing: String } => "in output topic {topic}, {missing}";
-    InconclusiveKey { key: String, reason: String } => "key {key}: {reason}";
+    OnKey { key: String, missing: String } => "on key {key}, {missing}";
 
     // Audits and comparisons.
     UnknownTopics { problem: String }

@@ -129,7 +129,7 @@ pub fn check_subhistories(
             }
             (Some(reason), Some(key)) => verdict.add_not_tested(Reason::OnKey {
                 key: key.to_string(),
-                reason: Box::new(reason),
+                missing: reason.to_string(),
             }),
             (Some(reason), None) => verdict.add_not_tested(reason),
         }

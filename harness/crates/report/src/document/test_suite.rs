@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use plimsoll_console::text::join;
+
+use crate::outcome::Outcome;
+
 /// A group of test cases.
 #[derive(Debug, Default)]
 pub struct TestSuite {
@@ -36,16 +40,31 @@ pub struct TestCase {
     pub output: String,
 }
 
-/// The result of a test case. Each string is a one-line reason.
-#[derive(Debug, Default)]
-pub enum TestResult {
-    /// The check passed.
-    #[default]
-    Passed,
-    /// The check found a violation.
-    Failed(String),
-    /// The check could not be completed.
-    Error(String),
-    /// The case counts as neither passed nor failed.
-    Skipped(String),
+/// The result of a test case. A command states these facts, and [the renderer](crate::render::junit)
+/// decides what a CI server is told.
+#[derive(Debug)]
+pub struct TestResult {
+    /// What the case found.
+    pub outcome: Outcome,
+    /// Whether that keeps the command from passing. A known finding, for example, does not.
+    pub fails: bool,
+    /// One line that begins with the words of the outcome.
+    pub message: String,
+}
+
+impl TestResult {
+    /// Returns the result with a message such as `Loss, forbidden: 3 found`.
+    pub fn new(outcome: Outcome, fails: bool, reason: &str) -> Self {
+        Self {
+            outcome,
+            fails,
+            message: join([outcome.label().as_str(), reason], ": "),
+        }
+    }
+}
+
+impl Default for TestResult {
+    fn default() -> Self {
+        Self::new(Outcome::Passed, false, "")
+    }
 }

@@ -272,7 +272,7 @@ impl<'h> RunReport<'h> {
         Ok(())
     }
 
-    /// Writes `verdict.json`, `report.html`, `report.md`, `junit.xml` and a CSV file into `dir`.
+    /// Writes `verdict.json`, `summary.json`, `report.html`, `report.md`, `junit.xml` and a CSV file into `dir`.
     ///
     /// The CSV file is `lost.csv` for a log and `findings.csv` for other workloads. No file contains
     /// the path of `dir`, so the directory can be moved.
@@ -285,6 +285,9 @@ impl<'h> RunReport<'h> {
         let json = self.json() + "\n";
         self.verdict.set_run(run);
         save(dir.join("verdict.json"), Ok(json))?;
+        let json = serde_json::to_string_pretty(&self.summary).map_err(io::Error::other);
+        let json = json.map(|json| printable_json(&json) + "\n");
+        save(dir.join(RunSummary::FILE), json)?;
 
         let context = self.context(Medium::Markdown);
         let summary = self.document(&context);

@@ -1,7 +1,6 @@
 //! Presents a verdict as a test suite with one case per anomaly.
 //!
-//! A violation is a failure. A run without one has an error if it is inconclusive, was interrupted or met a
-//! harness failure. A permitted anomaly passes with a note. Every message begins with the words of an outcome.
+//! A violation fails the run. So does the lack of a conclusion, which has a case of its own.
 
 use std::time::Duration;
 
@@ -45,13 +44,11 @@ fn conclusive_case(context: &Context<'_>) -> TestCase {
         Outcome::Inconclusive => verdict.reason(),
         _ => None,
     };
-    let message = |reason| format!("{}: {}", context.outcome.label(), sentence(reason));
+    let result = reason.map(|reason| TestResult::new(context.outcome, true, &sentence(reason)));
     TestCase {
         class: "plimsoll.verdict".to_owned(),
         name: "the run is conclusive".to_owned(),
-        result: reason
-            .map(message)
-            .map_or(TestResult::Passed, TestResult::Error),
+        result: result.unwrap_or_default(),
         ..TestCase::default()
     }
 }
@@ -82,11 +79,10 @@ fn case(context: &Context<'_>, kind: &AnomalySummary) -> TestCase {
     } else {
         (Outcome::Inconclusive, format!("{} found", kind.found))
     };
-    let summary = format!("{}: {summary}", outcome.label());
-    let mut lines = vec![summary.clone()];
+    case.result = TestResult::new(outcome, kind.violations > 0, &summary);
+    let mut lines = vec![case.result.message.clone()];
     lines.extend(component_lines(&findings));
     if kind.violations > 0 {
-        case.result = TestResult::Failed(summary);
         case.failure_type = Some(kind.anomaly.to_string());
         findings.truncate(MAX_MESSAGES);
         lines.extend(findings.iter().map(|found| found.message.clone()));

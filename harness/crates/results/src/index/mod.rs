@@ -4,7 +4,7 @@
 //! changed, and drops those that are gone. It therefore also repairs whatever a killed process left
 //! out. Writers take turns, and the page is replaced atomically.
 //!
-//! To list another kind of campaign, add its function to `READERS` and call [`update_or_warn`] when
+//! To list another kind of campaign, add its manifest to `READERS` and call [`update_or_warn`] when
 //! the campaign ends.
 
 mod run;
@@ -24,7 +24,10 @@ use plimsoll_report::Outcome;
 pub use plimsoll_report::index::FILE;
 use plimsoll_report::index::{self, Entry};
 
-use plimsoll_driver::Manifest;
+use plimsoll_audit::AuditManifest;
+use plimsoll_cap::CapManifest;
+use plimsoll_compare::CompareManifest;
+use plimsoll_driver::index_entry::campaign_entry;
 
 const LOCK_FILE: &str = ".index.lock";
 /// Bounds the wait for a writer that is stopped while it holds the lock.
@@ -38,12 +41,10 @@ type Reader = fn(&Path) -> anyhow::Result<Option<Entry>>;
 
 const READERS: [(&str, Reader); 5] = [
     ("test", run::entry),
-    ("audit", |path| campaign(plimsoll_audit::index_entry, path)),
-    ("soak", |path| campaign(plimsoll_soak::index_entry, path)),
-    ("compare", |path| {
-        campaign(plimsoll_compare::index_entry, path)
-    }),
-    ("cap", plimsoll_cap::index_entry),
+    ("audit", campaign_entry::<AuditManifest>),
+    ("soak", plimsoll_soak::index_entry),
+    ("compare", campaign_entry::<CompareManifest>),
+    ("cap", campaign_entry::<CapManifest>),
 ];
 
 /// Updates the index of `out`, if that directory exists. A failure is only a warning.
@@ -187,23 +188,13 @@ fn read_entry(out: &Path, name: String) -> Option<Entry> {
     if entry.kind.is_empty() {
         entry.kind = (*kind).to_owned();
     }
+    // A result that cannot be read still has a place in the order.
     if entry.started.is_empty() {
         entry.started = start_time_in(&name).unwrap_or_default();
     }
     let report = entry.link.take().unwrap_or_default();
     entry.link = Some(join([&name, &report], "/"));
     Some(Entry { name, ..entry })
-}
-
-/// Calls `describe` with the manifest at `path`, if there is one of its kind.
-fn campaign<M: Manifest>(
-    describe: fn(&Path, M) -> anyhow::Result<Entry>,
-    path: &Path,
-) -> anyhow::Result<Option<Entry>> {
-    if !M::exists(path) {
-        return Ok(None);
-    }
-    describe(path, M::read(path)?).map(Some)
 }
 
 /// Converts the prefix of a name such as `20260102T030405Z-cap-1` to RFC 3339.

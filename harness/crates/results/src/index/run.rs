@@ -1,4 +1,4 @@
-//! Describes a single run for the index, from `test.json` and `verdict.json`.
+//! Describes a single run for the index, from `test.json` and `summary.json`.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read};
@@ -7,9 +7,8 @@ use std::path::Path;
 use plimsoll_checkers::history::Header;
 use plimsoll_console::numbers::labeled;
 use plimsoll_console::text::join;
-use plimsoll_report::Outcome;
-use plimsoll_report::figures::Figures;
 use plimsoll_report::index::Entry;
+use plimsoll_report::{Outcome, RunSummary};
 use plimsoll_spec::options::{Key, Overrides, Setting};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -30,26 +29,11 @@ struct StoredTest {
     scenario: Option<IgnoredAny>,
 }
 
-#[derive(Deserialize)]
-struct StoredResult {
-    result: Outcome,
-    reason: Option<String>,
-    #[serde(default)]
-    violations: Vec<String>,
-    acked: Option<u64>,
-    lost_acked: Option<u64>,
-    /// The records that were sent with acks=0, and those of them that are not in the log.
-    unacknowledged: Option<u64>,
-    missing_unacknowledged: Option<u64>,
-    #[serde(default)]
-    figures: Figures,
-}
-
 pub(crate) fn entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
     let Some(test) = read_json::<StoredTest>(&dir.join("test.json"))? else {
         return Ok(None);
     };
-    let verdict = read_json::<StoredResult>(&dir.join("verdict.json"))?;
+    let run = read_json::<RunSummary>(&dir.join(RunSummary::FILE))?;
     let known = test.options.iter().filter_map(|option| option.parse().ok());
     let overrides = Overrides::from_iter(known).with(Setting::Seed(test.seed));
     let system = match overrides.get(Key::System) {
@@ -60,39 +44,36 @@ pub(crate) fn entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
     Ok(Some(Entry {
         link: first_existing(dir, &["report.html", "test.json"]),
         kind: test.scenario.map_or("test", |_| "scenario").to_owned(),
-        outcome: verdict
-            .as_ref()
-            .map_or(Outcome::Incomplete, |verdict| verdict.result),
+        outcome: run.as_ref().map_or(Outcome::Incomplete, |run| run.result),
         system,
         settings: settings(&overrides),
-        summary: verdict.map_or_else(|| NO_REPORT.to_owned(), |verdict| verdict.summary()),
+        summary: run.as_ref().map_or_else(|| NO_REPORT.to_owned(), describe),
         started: test.started_utc,
         ..Entry::default()
     }))
 }
 
-impl StoredResult {
-    fn summary(&self) -> String {
-        if let Some(reason) = &self.reason {
-            // An excerpt of a log may follow the first line.
-            return reason.lines().next().unwrap_or_default().to_owned();
-        }
-        let counts = if self.unacknowledged > Some(0) {
-            [
-                labeled(self.unacknowledged, "sent with acks=0"),
-                labeled(self.missing_unacknowledged, "missing"),
-            ]
-        } else {
-            [
-                labeled(self.acked, "acknowledged"),
-                labeled(self.lost_acked, "lost"),
-            ]
-        };
-        let downtime = self.figures.write_downtime;
-        let downtime = downtime.map(|figure| format!("write downtime: {figure}"));
-        let figures = join(counts.into_iter().chain(downtime), ", ");
-        join([self.violations.join(", "), figures], "; ")
+fn describe(run: &RunSummary) -> String {
+    if let Some(reason) = &run.reason {
+        // An excerpt of a log may follow the first line.
+        return reason.lines().next().unwrap_or_default().to_owned();
     }
+    let counts = if run.unacknowledged > Some(0) {
+        [
+            labeled(run.unacknowledged, "sent with acks=0"),
+            labeled(run.missing_unacknowledged, "missing"),
+        ]
+    } else {
+        [
+            labeled(run.totals.acked, "acknowledged"),
+            labeled(run.totals.lost_acked, "lost"),
+        ]
+    };
+    let downtime = run.figures.write_downtime;
+    let downtime = downtime.map(|figure| format!("write downtime: {figure}"));
+    let figures = join(counts.into_iter().chain(downtime), ", ");
+    let violations = join(run.violations.keys().map(ToString::to_string), ", ");
+    join([violations, figures], "; ")
 }
 
 /// Reads the system's name from the first line of the history.

@@ -1,6 +1,6 @@
 //! Tests how the index follows the contents of its directory.
 
-use plimsoll_report::Effect;
+use plimsoll_report::{Effect, RunSummary};
 use serde_json::json;
 
 use super::*;
@@ -8,20 +8,20 @@ use plimsoll_driver::index_entry::StoredHeadline;
 
 const NAME: &str = "20260102T030405Z-log-7";
 
-fn write_run(out: &Path, name: &str, verdict: Option<serde_json::Value>) -> anyhow::Result<()> {
+fn write_run(out: &Path, name: &str, summary: Option<serde_json::Value>) -> anyhow::Result<()> {
     let dir = out.join(name);
     fs::create_dir_all(&dir)?;
     let test = json!({ "started_utc": "2026-01-02T03:04:05Z", "seed": 7,
         "options": ["system=kafka", "acks=1", "out=x"] });
     replace(&dir.join("test.json"), test.to_string().as_bytes())?;
-    if let Some(verdict) = verdict {
-        replace(&dir.join("verdict.json"), verdict.to_string().as_bytes())?;
+    if let Some(summary) = summary {
+        replace(&dir.join(RunSummary::FILE), summary.to_string().as_bytes())?;
     }
     Ok(())
 }
 
 fn valid() -> Option<serde_json::Value> {
-    Some(json!({ "result": "passed", "acked": 5, "lost_acked": 0 }))
+    Some(json!({ "result": "passed", "valid": true, "acked": 5, "lost_acked": 0 }))
 }
 
 fn set_modified(path: &Path, seconds: u64) -> std::io::Result<()> {
@@ -31,27 +31,31 @@ fn set_modified(path: &Path, seconds: u64) -> std::io::Result<()> {
 #[test]
 fn each_kind_of_verdict_has_its_own_outcome() -> anyhow::Result<()> {
     let out = tempfile::tempdir()?;
-    let without_result = |result, reason| Some(json!({ "result": result, "reason": reason }));
+    let without_result =
+        |result, reason| Some(json!({ "result": result, "valid": "unknown", "reason": reason }));
     for (verdict, outcome, summary) in [
         (None, Outcome::Incomplete, "Still running"),
         (valid(), Outcome::Passed, "5 acknowledged, 0 lost"),
         (
             Some(json!({
-                "result": "loss-permitted", "lost_acked": 2,
-                "figures": {"write_downtime": {"kind": "measured", "ms": 1500}}
+                "result": "loss-permitted", "valid": true, "lost_acked": 2,
+                "write_downtime": {"kind": "measured", "ms": 1500}
             })),
             Outcome::Permitted(Effect::Loss),
             "2 lost, write downtime: 1.5 s",
         ),
         (
             Some(json!({
-                "result": "loss-permitted", "unacknowledged": 5, "missing_unacknowledged": 2
+                "result": "loss-permitted", "valid": true,
+                "unacknowledged": 5, "missing_unacknowledged": 2
             })),
             Outcome::Permitted(Effect::Loss),
             "5 sent with acks=0, 2 missing",
         ),
         (
-            Some(json!({ "result": "anomaly-forbidden", "violations": ["g1a"] })),
+            Some(
+                json!({ "result": "anomaly-forbidden", "valid": false, "violations": {"g1a": 1} }),
+            ),
             Outcome::Forbidden(Effect::Anomaly),
             "not measured",
         ),
@@ -115,7 +119,8 @@ fn only_new_and_changed_results_are_read() -> anyhow::Result<()> {
         ("kafka", "--acks 1 --seed 7")
     );
     // Writing in place leaves the directory's timestamp alone.
-    fs::write(old.join("verdict.json"), r#"{"result": "loss-forbidden"}"#)?;
+    let lost = r#"{"result": "loss-forbidden", "valid": false}"#;
+    fs::write(old.join(RunSummary::FILE), lost)?;
     write_run(out, "recent", valid())?;
     let entries = update(out)?;
     assert_eq!((entries.len(), &entries[0]), (2, &first));
