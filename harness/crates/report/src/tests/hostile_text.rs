@@ -101,7 +101,7 @@ fn outputs(lines: &[Value]) -> Vec<(String, String)> {
     };
     let mut report = log_report(&history);
     let mut outputs = Vec::from_iter(files(&mut report));
-    assert_eq!(outputs.len(), 5);
+    assert_eq!(outputs.len(), 6);
     outputs.push(("terminal".to_owned(), report.terminal(Screen::PLAIN)));
     outputs
 }

@@ -99,11 +99,14 @@ fn merged_findings_appear_in_the_headline_and_every_format() {
         ),
     ] {
         let verdict = check_all(&[built_in, Box::new(Overdrafts(1))], &history).unwrap();
-        let files = files(&mut report(&history, verdict));
+        let mut files = files(&mut report(&history, verdict));
         assert_contains(
             files["report.md"].lines().next().unwrap(),
             &[", forbidden: ", "overdraft (1)"],
         );
+        // A summary counts the findings, and quotes only the first.
+        let summary = files.remove(crate::RunSummary::FILE).unwrap();
+        assert_contains(&summary, &[r#""overdraft": 1"#]);
         for text in files.values() {
             assert_contains(text, &["The balance is negative."]);
         }
