@@ -26,7 +26,7 @@ try_to_copy_jars() {
     mkdir -p "$cache"
     download=$(mktemp -d "$cache/download.XXXXXX")
     pom "${@:2}" >"$download/pom.xml"
-    if ! mvn -B -q -f "$download/pom.xml" dependency:copy-dependencies -DincludeScope=runtime \
+    if ! mvn -B -q --strict-checksums -f "$download/pom.xml" dependency:copy-dependencies -DincludeScope=runtime \
       -DexcludeArtifactIds="$excluded" -DoutputDirectory=libs >"$scratch/maven.log" 2>&1; then
       rm -r "$download"
       return 1

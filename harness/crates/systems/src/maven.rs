@@ -1,11 +1,11 @@
-//! Downloads a server's jars and their dependencies with Maven, and caches them.
+//! Downloads a server's jars and their dependencies with Maven, verifies them, and caches them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use nix::unistd::{User, geteuid};
 use plimsoll_console::progress::Activity;
 
@@ -13,6 +13,8 @@ const RESOLVE_TIMEOUT: Duration = Duration::from_secs(900);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The environment variable with Maven's JVM options.
 const OPTIONS: &str = "MAVEN_OPTS";
+/// The file in which Maven lists where the jars are in its local repository.
+const CLASSPATH_FILE: &str = "classpath";
 
 /// A set of artifacts to download.
 pub struct JarSet {
@@ -86,7 +88,11 @@ fn run_maven(dir: &Path, jars: &JarSet) -> anyhow::Result<()> {
         .args([
             "-B",
             "-ntp",
+            // By default, Maven only warns of a wrong or missing checksum.
+            "--strict-checksums",
             "dependency:copy-dependencies",
+            "dependency:build-classpath",
+            &format!("-Dmdep.outputFile={CLASSPATH_FILE}"),
             "-DincludeScope=runtime",
             "-DoutputDirectory=libs",
         ])
@@ -132,13 +138,47 @@ fn run_maven(dir: &Path, jars: &JarSet) -> anyhow::Result<()> {
         std::thread::sleep(POLL_INTERVAL);
     };
     if status.success() {
-        return Ok(());
+        return verify_local_jars(dir).with_context(|| format!("refusing to use {title}"));
     }
     let output = fs::read_to_string(dir.join("maven.log")).unwrap_or_default();
+    ensure!(
+        !error_lines(&output).contains("Checksum validation failed"),
+        "refusing to use {title}, because a download does not match its checksum; try again, and check your Maven mirror if it happens again:\n{}",
+        error_lines(&output)
+    );
     bail!(
         "Maven could not resolve {title} ({status}); check that the version exists and the repository is reachable:\n{}",
         error_lines(&output)
     )
+}
+
+/// Checks the jars against the checksums beside them in Maven's local repository. Maven checks only what
+/// it downloads now, and another build may have accepted a damaged jar before.
+fn verify_local_jars(dir: &Path) -> anyhow::Result<()> {
+    let classpath = fs::read_to_string(dir.join(CLASSPATH_FILE))
+        .context("reading the list of jars that Maven wrote")?;
+    for jar in std::env::split_paths(classpath.trim()) {
+        // A jar that was built on this machine has no checksum, and is no download.
+        let Ok(published) = fs::read_to_string(jar.with_added_extension("sha1")) else {
+            continue;
+        };
+        ensure!(
+            published.to_lowercase().contains(&sha1(&jar)?),
+            "{} does not match its checksum; delete that file, and Maven downloads it again",
+            jar.display()
+        );
+    }
+    Ok(())
+}
+
+/// Returns the SHA-1 of a file in hexadecimal, which is the checksum that every Maven repository has.
+fn sha1(file: &Path) -> anyhow::Result<String> {
+    let contents = fs::File::open(file).with_context(|| format!("reading {}", file.display()))?;
+    let output = Command::new("sha1sum").stdin(contents).output();
+    let output = output.context("cannot start sha1sum; install it (Debian: coreutils)")?;
+    let digest = output.stdout.get(..40);
+    let digest = digest.with_context(|| format!("sha1sum cannot read {}", file.display()))?;
+    Ok(String::from_utf8_lossy(digest).into_owned())
 }
 
 /// Returns JVM options that set `user.home` to `$HOME` if the account's home directory does not
@@ -214,6 +254,72 @@ mod tests {
         ] {
             assert!(Artifact::parse(wrong).is_err(), "{wrong}");
         }
+    }
+
+    const SHA1_OF_ABC: &str = "a9993e364706816aba3e25717850c26c9cd0d89d";
+
+    #[test]
+    fn a_damaged_jar_in_the_local_repository_is_refused() {
+        let dir = tempfile::tempdir().unwrap();
+        let [jar, built] = ["a.jar", "built.jar"].map(|name| dir.path().join(name));
+        let classpath = format!("{}:{}", built.display(), jar.display());
+        fs::write(dir.path().join(CLASSPATH_FILE), classpath).unwrap();
+        fs::write(&built, "it has no checksum").unwrap();
+        fs::write(
+            dir.path().join("a.jar.sha1"),
+            format!("{SHA1_OF_ABC}  a.jar\n"),
+        )
+        .unwrap();
+        fs::write(&jar, "abc").unwrap();
+        verify_local_jars(dir.path()).unwrap();
+        fs::write(&jar, "abd").unwrap();
+        let error = verify_local_jars(dir.path()).unwrap_err().to_string();
+        assert!(
+            error.contains("a.jar does not match its checksum"),
+            "{error}"
+        );
+    }
+
+    /// Fetches a jar with these `contents` from a repository on disk, which has the checksum of `abc` for it.
+    fn download(home: &Path, version: &str, contents: &str) -> anyhow::Result<()> {
+        let published = home.join(format!("remote/test/server/{version}"));
+        let dir = home.join(version);
+        fs::create_dir_all(&published)?;
+        fs::create_dir_all(dir.join(".mvn"))?;
+        let jar = published.join(format!("server-{version}.jar"));
+        fs::write(&jar, contents)?;
+        fs::write(jar.with_added_extension("sha1"), SHA1_OF_ABC)?;
+        let home = home.display();
+        let settings = format!(
+            "<settings><localRepository>{home}/local</localRepository><profiles><profile><id>test</id>\
+             <activation><activeByDefault>true</activeByDefault></activation><repositories><repository>\
+             <id>test</id><url>file://{home}/remote</url></repository></repositories></profile></profiles></settings>"
+        );
+        fs::write(dir.join("settings.xml"), settings)?;
+        // The user's own settings, which may name a mirror, still apply.
+        fs::write(
+            dir.join(".mvn/maven.config"),
+            "--global-settings=settings.xml",
+        )?;
+        let jars = JarSet {
+            title: "the server".to_owned(),
+            dir: String::new(),
+            artifacts: vec![Artifact::new("test", "server", version)],
+            install_hint: "",
+        };
+        run_maven(&dir, &jars)
+    }
+
+    #[test]
+    #[ignore = "requires Java and Maven"]
+    fn a_download_with_a_wrong_checksum_is_refused() {
+        let home = tempfile::tempdir().unwrap();
+        download(home.path(), "1", "abc").unwrap();
+        let error = download(home.path(), "2", "abd").unwrap_err().to_string();
+        assert!(
+            error.contains("a download does not match its checksum"),
+            "{error}"
+        );
     }
 
     #[test]
