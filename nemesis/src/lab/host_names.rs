@@ -12,6 +12,19 @@ use nix::sched::{CloneFlags, unshare};
 const HOSTS: &str = "/etc/hosts";
 /// On the lab's own tmpfs.
 const LAB_HOSTS: &str = "/run/plimsoll-hosts";
+const RESOLVER: &str = "/etc/resolv.conf";
+const LAB_RESOLVER: &str = "/run/plimsoll-resolv.conf";
+
+/// Mounts a resolver configuration with which a process asks the DNS server of its own namespace.
+pub(super) fn use_local_name_server() -> io::Result<()> {
+    fs::write(LAB_RESOLVER, "nameserver 127.0.0.1\n")?;
+    let none: Option<&str> = None;
+    match mount(Some(LAB_RESOLVER), RESOLVER, none, MsFlags::MS_BIND, none) {
+        // The file is often a link into /run, which the lab hides. Without it, resolvers do the same.
+        Ok(()) | Err(Errno::ENOENT) => Ok(()),
+        Err(error) => Err(error.into()),
+    }
+}
 
 /// Mounts a copy of the hosts file in which the name of each of `nodes` has only its address.
 pub(super) fn publish(nodes: &[(&str, Ipv4Addr)]) -> io::Result<()> {

@@ -111,6 +111,14 @@ impl Lab {
         host_names::publish(&entries).map(|()| lab)
     }
 
+    /// Makes the processes of the whole lab look up host names at `127.0.0.1`, each in its own namespace.
+    ///
+    /// # Errors
+    /// Fails if `/etc/resolv.conf` cannot be mounted over.
+    pub fn use_local_name_servers(&self) -> io::Result<()> {
+        host_names::use_local_name_server()
+    }
+
     /// Returns the namespace of a node or a group of clients.
     ///
     /// # Errors

@@ -93,13 +93,22 @@ impl LiveNodes {
             let clients = Vec::from_iter(
                 namespaces.filter(|netns| nodes.iter().all(|node| node != netns.name())),
             );
-            let mut proxy = Proxy::start(&info.layout, info.client_port(), &clients)
+            let start = if effective.options.is_app() && info.security().is_plaintext() {
+                Proxy::start_with_any_login
+            } else {
+                Proxy::start
+            };
+            let mut proxy = start(&info.layout, info.client_port(), &clients)
                 .context("starting the proxy for request faults")?;
-            if lab.is_some() && effective.options.is_app() {
+            if let Some(lab) = lab
+                && effective.options.is_app()
+            {
+                lab.use_local_name_servers()
+                    .context("replacing /etc/resolv.conf in the lab")?;
                 let instances = info.instances.iter();
                 for netns in instances.filter_map(|instance| instance.netns()) {
                     let served = proxy.serve_localhost(netns);
-                    served.context("serving localhost:9092 for the application")?;
+                    served.context("serving host names and port 9092 for the application")?;
                 }
             }
             if let Some(scope) = request_log_scope(effective) {

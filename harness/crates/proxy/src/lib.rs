@@ -19,6 +19,9 @@
 //! runs inside the client's network namespace, so network faults apply to its broker connections, and brokers
 //! see the client's address.
 //!
+//! An application need not be told the proxy's addresses. In its namespace, `names` makes every host name lead to
+//! `localhost`, where port 9092 is the cluster, and `login` accepts its SASL credentials.
+//!
 //! # The request log
 //!
 //! `recorder` reports each request when it arrives and when it ends, and the entries go into the history as
@@ -35,6 +38,8 @@ mod host;
 mod latest_requests;
 mod leaders;
 mod localhost;
+mod login;
+mod names;
 mod nemesis;
 mod port;
 mod recorder;
@@ -88,6 +93,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 pub struct Proxy {
     layout: Layout,
     port: u16,
+    accepts_any_login: bool,
     rules: Rules,
     leaders: LeaderHistory,
     recorder: Recorder,
@@ -107,6 +113,27 @@ impl Proxy {
     /// # Errors
     /// If a socket cannot be bound or a thread cannot be started.
     pub fn start(brokers: &Layout, port: u16, namespaces: &[&Netns]) -> anyhow::Result<Proxy> {
+        Self::start_with(brokers, port, namespaces, false)
+    }
+
+    /// Like [`Self::start`], but the proxy accepts any SASL login itself. The brokers must ask for none.
+    ///
+    /// # Errors
+    /// The same as [`Self::start`].
+    pub fn start_with_any_login(
+        brokers: &Layout,
+        port: u16,
+        namespaces: &[&Netns],
+    ) -> anyhow::Result<Proxy> {
+        Self::start_with(brokers, port, namespaces, true)
+    }
+
+    fn start_with(
+        brokers: &Layout,
+        port: u16,
+        namespaces: &[&Netns],
+        accepts_any_login: bool,
+    ) -> anyhow::Result<Proxy> {
         let mut layout = brokers.clone();
         for (node, addr) in layout.nodes.iter_mut().zip(FIRST_ADDR.to_bits()..) {
             node.addr = addr.into();
@@ -114,6 +141,7 @@ impl Proxy {
         let mut proxy = Proxy {
             layout,
             port: 0,
+            accepts_any_login,
             rules: Rules::default(),
             leaders: LeaderHistory::default(),
             recorder: Recorder::default(),
@@ -130,7 +158,7 @@ impl Proxy {
         Ok(proxy)
     }
 
-    /// Also serves `localhost:9092` in `netns`, which must be one of the proxy's namespaces.
+    /// Also serves port 9092 of every host name in `netns`, which must be one of the proxy's namespaces.
     ///
     /// # Errors
     /// If the port cannot be bound or a thread cannot be started.
@@ -189,7 +217,9 @@ impl Proxy {
             .build()?;
         let (port, listeners) = socket::bind(&self.layout, self.port)?;
         self.port = port;
-        let endpoints = Endpoints::new(&self.layout, port).advertised_as(brokers, broker_port);
+        let endpoints = Endpoints::new(&self.layout, port)
+            .advertised_as(brokers, broker_port)
+            .with_any_login(self.accepts_any_login);
         let nodes = brokers.nodes.iter().zip(listeners);
         for (node, listener) in nodes.filter(|(node, _)| node.is_broker) {
             let tap = Tap {

@@ -1,4 +1,4 @@
-//! Serves `localhost:9092` in the namespace of an application that has this address built in.
+//! Serves port 9092 in the namespace of an application that has an address such as `kafka:9092` built in.
 //!
 //! A connection goes on to the proxy's port for one of the brokers, so it is recorded and can meet faults.
 //! The client then learns the usual addresses from its first Metadata response.
@@ -11,7 +11,7 @@ use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::runtime::Runtime;
 
-use super::{CONNECT_TIMEOUT, socket};
+use super::{CONNECT_TIMEOUT, names, socket};
 
 const BACKLOG: u32 = 1024;
 
@@ -24,6 +24,7 @@ pub(super) fn listen(brokers: &[SocketAddr]) -> io::Result<Runtime> {
     let ipv4 = bind((Ipv4Addr::LOCALHOST, KAFKA_PORT).into())?;
     // Some resolvers put ::1 first, and some machines have no IPv6.
     let ipv6 = bind((Ipv6Addr::LOCALHOST, KAFKA_PORT).into()).ok();
+    runtime.spawn(names::serve(names::bind()?));
     drop(context);
     for listener in [ipv4].into_iter().chain(ipv6) {
         runtime.spawn(serve(listener, brokers.to_vec()));

@@ -6,13 +6,14 @@ use std::sync::{Mutex, OnceLock};
 use std::time::Instant;
 
 use bytes::Bytes;
-use kafka_protocol::messages::MetadataResponse;
+use kafka_protocol::messages::{ApiVersionsRequest, MetadataResponse};
 use plimsoll_engine::mutex::lock;
 use plimsoll_nemesis::faults::Api;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
 use super::frame::{FrameReader, decode, write_frame};
+use super::login::{self, Login};
 use super::recorder::{ConnectionRecorder, Recording};
 use super::rejection::RejectedWrite;
 use super::request::Request;
@@ -83,6 +84,8 @@ struct Pending {
     /// The request, if it is a read that a fault may yet reject.
     read: Option<Bytes>,
     recording: Option<Recording>,
+    /// What the client gets in place of the response, if the request stands in for a step of a login.
+    login_response: Option<Bytes>,
 }
 
 impl<'a> Connection<'a> {
@@ -101,8 +104,15 @@ impl<'a> Connection<'a> {
         mut to: impl AsyncWrite + Unpin,
     ) -> io::Result<Interruption> {
         let mut from = FrameReader::new(from);
+        let mut login = self.endpoints.accepts_any_login().then(Login::default);
         loop {
             let frame = from.read().await?;
+            if let Some(login) = &mut login
+                && let Some(response) = login.respond(&frame).map_err(io::Error::other)?
+            {
+                write_frame(&mut to, &self.admit_login(response)?).await?;
+                continue;
+            }
             let mut request = Request::parse(&frame)?;
             self.identify_client(&frame);
             let mut recording = match self.recorder() {
@@ -135,6 +145,21 @@ impl<'a> Connection<'a> {
         }
     }
 
+    /// Prepares to send the `response` to a step of a login, and returns what the broker gets instead.
+    fn admit_login(&self, response: Bytes) -> io::Result<Bytes> {
+        // A client waits for each step, so no other request has this correlation id.
+        let request = Request::parse(&[0; 8])?;
+        let substitute = request.substitute(0, &ApiVersionsRequest::default());
+        self.remember(Pending {
+            request,
+            rejection: None,
+            read: None,
+            recording: None,
+            login_response: Some(response),
+        });
+        substitute.ok_or_else(|| io::Error::other("cannot encode an ApiVersions request"))
+    }
+
     /// Prepares for the response to a request, and returns what the broker gets.
     fn admit(&self, request: Request, frame: Bytes, mut recording: Option<Recording>) -> Bytes {
         let is_read = request.fault_api().is_some_and(Api::is_read);
@@ -161,6 +186,7 @@ impl<'a> Connection<'a> {
             rejection,
             read,
             recording: recording.filter(Recording::awaits_response),
+            login_response: None,
         });
         frame
     }
@@ -187,12 +213,18 @@ impl<'a> Connection<'a> {
         let Some(pending) = requests.find(|request| request.request.has_response(&frame)) else {
             return Some(frame);
         };
+        if pending.login_response.is_some() {
+            return pending.login_response;
+        }
         let (request, rejection) = (&pending.request, pending.rejection.as_ref());
         let mut recording = pending.recording;
         // If the whole write was rejected, `frame` is the response to a substitute request of
         // another API, and must not be decoded as a response to `request`.
         if rejection.is_none_or(RejectedWrite::is_partial) {
             frame = self.endpoints.rewrite(request, &frame).unwrap_or(frame);
+            if self.endpoints.accepts_any_login() {
+                frame = login::offer(request, &frame).unwrap_or(frame);
+            }
             self.learn_metadata(request, &frame);
             if let Some(recording) = &mut recording {
                 recording.responded(request, &frame);

@@ -22,6 +22,7 @@ pub struct Endpoints {
     /// Node ids by advertised address, for brokers that ignore their configured id.
     ids: BTreeMap<String, i32>,
     produce_version_max: i16,
+    accepts_any_login: bool,
 }
 
 impl Endpoints {
@@ -31,6 +32,7 @@ impl Endpoints {
             by_id: layout.at_port(port).collect(),
             ids: BTreeMap::new(),
             produce_version_max: i16::MAX,
+            accepts_any_login: false,
         }
     }
 
@@ -41,6 +43,7 @@ impl Endpoints {
             by_id,
             ids: BTreeMap::new(),
             produce_version_max: 12,
+            accepts_any_login: false,
         }
     }
 
@@ -51,6 +54,18 @@ impl Endpoints {
             .map(|(id, addr)| (addr.to_string(), id))
             .collect();
         Self { ids, ..self }
+    }
+
+    /// Sets whether the proxy itself accepts a SASL login at these addresses.
+    pub(crate) fn with_any_login(self, accepts_any_login: bool) -> Self {
+        Self {
+            accepts_any_login,
+            ..self
+        }
+    }
+
+    pub(crate) fn accepts_any_login(&self) -> bool {
+        self.accepts_any_login
     }
 
     /// Returns the rewritten response, or `None` to forward it unchanged.

@@ -236,7 +236,7 @@ impl Idleness {
 /// Fails if an instance keeps exiting.
 fn require_running(cx: &PipelineContext) -> Result<()> {
     let hint = if cx.config.kind == PipelineKind::App && cx.group_state().is_none() {
-        "; check that it connects without TLS or SASL to KAFKA_BOOTSTRAP_SERVERS, {bootstrap} or, in the lab, localhost:9092"
+        "; check that it connects without TLS to KAFKA_BOOTSTRAP_SERVERS, {bootstrap} or, in the lab, port 9092 of any host name"
     } else {
         ""
     };
@@ -341,7 +341,7 @@ fn describe_unassigned_groups(groups: &BTreeMap<String, bool>) -> String {
     }
     let names = Vec::from_iter(groups.keys().map(String::as_str));
     match names.as_slice() {
-        [] => "no consumer group exists; check --input, and that it connects without TLS or SASL to KAFKA_BOOTSTRAP_SERVERS, {bootstrap} or, in the lab, localhost:9092".to_owned(),
+        [] => "no consumer group exists; check --input, and that it connects without TLS to KAFKA_BOOTSTRAP_SERVERS, {bootstrap} or, in the lab, port 9092 of any host name".to_owned(),
         [group] => format!("group {group} is not assigned that topic; check --input"),
         _ => format!("none of the groups {} is assigned that topic; check --input", names.join(", ")),
     }
