@@ -244,22 +244,27 @@ pub fn report_error(error: &anyhow::Error) -> Exit {
         if error.use_stderr() {
             // The message may quote a file, so control characters must be escaped.
             let message = error.render().to_string();
-            say!(
-                "{}",
-                Vec::from_iter(message.trim_end().lines().map(redact)).join("\n")
-            );
+            say_usage(&Vec::from_iter(message.trim_end().lines().map(redact)).join("\n"));
             return Exit::Usage;
         }
         // A closed pipe must not change the exit code.
         let _ = error.print();
         return Exit::Valid;
     }
-    say!("plimsoll: {}", error_chain(error));
+    let message = format!("plimsoll: {}", error_chain(error));
     if error.is::<UsageError>() || matches!(error.downcast_ref(), Some(BrokerError::Usage(_))) {
-        Exit::Usage
-    } else if is_interruption(error) {
+        say_usage(&message);
+        return Exit::Usage;
+    }
+    say!("{message}");
+    if is_interruption(error) {
         Exit::Unknown
     } else {
         Exit::HarnessFailure
     }
+}
+
+/// Prints an error in the user's own input. Its lines are a layout, so they are not marked as quoted.
+fn say_usage(message: &str) {
+    plimsoll_console::say::raw(&plimsoll_console::escape::printable(message));
 }

@@ -34,9 +34,47 @@ pub fn one_line(text: &str) -> String {
     printable(text).replace('\t', " ").replace('\n', "\\n")
 }
 
+/// Escapes a message, and marks each line after its first. Text that the message quotes then cannot
+/// pass for a line of its own, whatever line breaks it has.
+pub(crate) fn message(text: &str) -> String {
+    printable(text.trim_end_matches('\n')).replace('\n', "\n  | ")
+}
+
+/// Breaks the commands that CI services obey if they find them in a log, such as `::error::`.
+pub(crate) fn without_ci_commands(text: &str) -> String {
+    let lines = text.split_inclusive('\n').map(|line| {
+        // GitHub Actions allows white space before a command. `::1` is only an address.
+        let name = line.trim_start().strip_prefix("::");
+        if name.is_some_and(|name| name.starts_with(char::is_alphabetic)) {
+            line.replacen("::", "\\::", 1)
+        } else {
+            line.to_owned()
+        }
+    });
+    replace_inline_commands(String::from_iter(lines), "#\\#")
+}
+
+/// Replaces the `##` with which these commands begin. They take effect anywhere in a line.
+fn replace_inline_commands(text: String, hashes: &str) -> String {
+    // GitHub Actions, Azure Pipelines and TeamCity.
+    ["[", "vso[", "teamcity["].iter().fold(text, |text, rest| {
+        text.replace(&format!("##{rest}"), &format!("{hashes}{rest}"))
+    })
+}
+
+/// Returns whether `word` would read as a result or as a command to a CI service if it began a line.
+pub fn must_not_begin_line(word: &str) -> bool {
+    let is_result = |label: &str| label.len() > 3 && label.chars().all(|c| c.is_ascii_uppercase());
+    word.starts_with("::")
+        || word
+            .split_once(':')
+            .is_some_and(|(label, _)| is_result(label))
+}
+
 /// Makes serialized JSON safe to print without changing its value.
 pub fn printable_json(json: &str) -> String {
-    replace_unsafe(json, |c| format!("\\u{:04x}", u32::from(c)))
+    let json = replace_unsafe(json, |c| format!("\\u{:04x}", u32::from(c)));
+    replace_inline_commands(json, "#\\u0023")
 }
 
 /// Escapes text for a paragraph or table cell in GitHub Flavored Markdown.
@@ -81,6 +119,26 @@ mod tests {
             assert_eq!(markdown(plain), plain);
             assert_eq!(printable(plain), plain);
         }
+    }
+
+    #[test]
+    fn quoted_text_cannot_begin_a_line_of_a_message() {
+        assert_eq!(
+            message("group a\nPASSED: fine\r\n::error::x is stuck\n"),
+            "group a\n  | PASSED: fine\\r\n  | ::error::x is stuck"
+        );
+    }
+
+    #[test]
+    fn commands_to_a_ci_service_are_broken_and_addresses_stay() {
+        assert_eq!(
+            without_ci_commands("a ##[error]x\n  ::error::y\n::1 a::b ## c"),
+            "a #\\#[error]x\n  \\::error::y\n::1 a::b ## c"
+        );
+        let json = printable_json(r###""##vso[task.complete]""###);
+        assert!(!json.contains("##"), "{json}");
+        let value: String = serde_json::from_str(&json).unwrap();
+        assert_eq!(value, "##vso[task.complete]");
     }
 
     #[test]

@@ -3,8 +3,8 @@
 //! Any part of the harness may have something to say: a download reports its progress, and a cluster
 //! quotes the log of a broker that did not start. Three things can go wrong with such a line.
 //!
-//! - It can hold control characters, because topic names and error messages come from the system under
-//!   test. [`escape`] makes them harmless.
+//! - It can hold control characters, or a line break followed by `PASSED:`, because group ids and error
+//!   messages come from the system under test. [`escape`] makes them harmless.
 //! - It can hold a password from a command or a client setting. [`secret`] hides it.
 //! - It can be printed into the middle of the status line, which [`progress`] redraws in place.
 //!

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use nix::sys::signal::SigSet;
 
 use crate::Screen;
-use crate::escape::one_line;
+use crate::escape::{one_line, without_ci_commands};
 use crate::text::{join, text_if};
 
 /// The longest time for which a log gets no line.
@@ -156,7 +156,7 @@ impl Board {
     }
 
     fn set(&mut self, id: u64, text: &str, expected_end: Option<Instant>) {
-        let text = one_line(text);
+        let text = without_ci_commands(&one_line(text));
         self.entries.insert(id, Entry { text, expected_end });
     }
 

@@ -1,11 +1,13 @@
 //! Prints for the user: results on stdout, and progress and errors on stderr.
 //!
-//! Write errors are ignored, so a closed pipe neither ends a run nor changes its exit code.
+//! Every line passes through here, so this is where the last secrets and any commands to a CI service
+//! are taken out. Write errors are ignored, so a closed pipe neither ends a run nor changes its exit code.
 
 use std::io::{self, Write};
 
-use crate::escape::printable;
+use crate::escape::{message, without_ci_commands};
 use crate::progress::suspend;
+use crate::secret::hide_unmistakable;
 
 /// Like `eprintln!`, but escapes control characters and ignores write errors.
 #[macro_export]
@@ -23,29 +25,33 @@ macro_rules! say_result {
     };
 }
 
-/// Prints `text` and a newline, with control characters escaped.
+/// Prints a message and a newline, with control characters escaped. Further lines are marked as part of it.
 pub fn line(text: &str) {
-    raw(&printable(text));
+    raw(&message(text));
 }
 
 /// Prints `text` and a newline. The text must already be escaped, and may contain colors.
 pub fn raw(text: &str) {
-    let _ = suspend(|| writeln!(io::stderr(), "{text}"));
+    let _ = suspend(|| writeln!(io::stderr(), "{}", harmless(text)));
 }
 
 /// Prints a result and a newline on stdout. The text must already be escaped, and may contain colors.
 pub fn result(text: &str) {
-    let _ = suspend(|| writeln!(io::stdout(), "{text}"));
+    let _ = suspend(|| writeln!(io::stdout(), "{}", harmless(text)));
 }
 
-/// Stderr for a logger that writes whole lines. They do not mix with the status line.
+fn harmless(text: &str) -> String {
+    without_ci_commands(&hide_unmistakable(text))
+}
+
+/// Stderr for a logger that writes each event at once. It is printed like any other message.
 #[derive(Debug)]
 pub struct Stderr;
 
 impl Write for Stderr {
-    fn write(&mut self, lines: &[u8]) -> io::Result<usize> {
-        suspend(|| io::stderr().write_all(lines))?;
-        Ok(lines.len())
+    fn write(&mut self, event: &[u8]) -> io::Result<usize> {
+        line(&String::from_utf8_lossy(event));
+        Ok(event.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {

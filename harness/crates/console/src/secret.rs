@@ -1,8 +1,10 @@
 //! Keeps the passwords in commands and client settings out of results and messages.
 //!
 //! [`redact`] finds secrets in a command by their syntax. A process may print one in any form, so
-//! [`hide_known`] removes the values themselves from its output.
+//! [`hide_known`] removes the values themselves from its output. It can also put one anywhere else, such as
+//! into a record or a group id, so [`hide_unmistakable`] goes over the whole history and all that is printed.
 
+use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::{PoisonError, RwLock};
 
@@ -10,6 +12,7 @@ use std::sync::{PoisonError, RwLock};
 pub const HIDDEN: &str = "[hidden]";
 /// A shorter text occurs in unrelated output too.
 const DISTINCTIVE_BYTES_MIN: usize = 4;
+const UNMISTAKABLE_BYTES_MIN: usize = 8;
 const QUOTES: [char; 2] = ['"', '\''];
 
 /// The secrets that this process gives to other programs, longest first.
@@ -37,7 +40,7 @@ pub fn is_secret(name: &str) -> bool {
 /// and `$(command)` stay.
 pub fn redact(text: &str) -> String {
     let mut redacted = text.to_owned();
-    for range in find(text).into_iter().rev() {
+    for range in find(text).values.into_iter().rev() {
         redacted.replace_range(range, HIDDEN);
     }
     redacted
@@ -57,21 +60,77 @@ pub fn refuse_hidden(subject: &str, command: &str) -> Result<(), String> {
     }
 }
 
-/// Makes [`hide_known`] remove the secrets of `command`. Its syntax only suggests what is secret, so
-/// short values such as that of `USE_KEY=1` are left out.
+/// Makes [`hide_known`] remove the secrets that `command` has, refers to, or inherits from this process.
 pub fn remember(command: &str) {
-    for range in find(command) {
-        let value = command[range].trim_matches(['"', '\'', '\\']);
+    remember_with(command, &environment());
+}
+
+fn environment() -> Vec<(String, String)> {
+    let variables = std::env::vars_os();
+    // These names end like that of a password, but the shell keeps its directories in them.
+    let variables = variables.filter(|(name, _)| name != "PWD" && name != "OLDPWD");
+    let texts =
+        variables.map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
+    texts.flatten().collect()
+}
+
+fn remember_with(command: &str, environment: &[(String, String)]) {
+    remember_literals(command);
+    let references = find(command).references;
+    let is_referenced = |name: &str| {
+        let mut texts = references.iter().map(|range| &command[range.clone()]);
+        texts.any(|text| variables_in(text).any(|variable| variable == name))
+    };
+    for (name, value) in environment {
+        // The name alone only suggests a secret, and `MAX_TOKENS=4096` must not hide every 4096.
+        let is_likely = names_secret(name) && value.len() >= UNMISTAKABLE_BYTES_MIN;
+        if is_referenced(name) || is_likely {
+            remember_value(value);
+        } else if value.contains("://") {
+            remember_literals(value);
+        }
+    }
+}
+
+/// Remembers the secrets that are spelled out in `text`. Its syntax only suggests what is secret, so
+/// short values such as that of `USE_KEY=1` are left out.
+fn remember_literals(text: &str) {
+    for range in find(text).values {
+        let value = text[range].trim_matches(['"', '\'', '\\']);
         if is_distinctive(value) {
             remember_value(value);
         }
     }
 }
 
+/// Iterates over the names in the `$NAME` and `${NAME}` of `text`.
+fn variables_in(text: &str) -> impl Iterator<Item = &str> {
+    let is_end = |c: char| !c.is_ascii_alphanumeric() && c != '_';
+    let starts = text.split('$').skip(1);
+    starts.filter_map(move |rest| rest.trim_start_matches('{').split(is_end).next())
+}
+
+/// Stops hiding what was taken for a secret, but is a part of `public`. `ROUTING_KEY=orders-v2` must not
+/// rename the topic of `--input orders-v2`.
+pub fn forget_public(public: &str) {
+    let mut known = KNOWN.write().unwrap_or_else(PoisonError::into_inner);
+    known.retain(|secret| !(is_unmistakable(secret) && public.contains(secret.as_str())));
+}
+
+/// Returns every text that a program that this process starts may be using as a password.
+pub fn possible_passwords() -> Vec<String> {
+    let mut passwords = KNOWN.read().unwrap_or_else(PoisonError::into_inner).clone();
+    let named = environment()
+        .into_iter()
+        .filter(|(name, _)| names_secret(name));
+    passwords.extend(named.map(|(_, value)| value));
+    passwords
+}
+
 /// Makes [`hide_known`] remove `value`, both verbatim and as it appears in JSON.
 pub fn remember_value(value: &str) {
     // A JAAS string or a URL has a password of its own.
-    remember(value);
+    remember_literals(value);
     let quoted = serde_json::Value::from(value).to_string();
     let escaped = &quoted[1..quoted.len() - 1];
     let mut known = KNOWN.write().unwrap_or_else(PoisonError::into_inner);
@@ -118,6 +177,28 @@ pub fn hide_known(output: &str) -> String {
     })
 }
 
+/// Replaces the remembered secrets that no other text can contain by chance. A password such as
+/// `postgres` stays, because the history and the reports have such words of their own.
+pub fn hide_unmistakable(text: &str) -> Cow<'_, str> {
+    let known = KNOWN.read().unwrap_or_else(PoisonError::into_inner);
+    let mut text = Cow::Borrowed(text);
+    for secret in known.iter().filter(|secret| is_unmistakable(secret)) {
+        if text.contains(secret.as_str()) {
+            text = text.replace(secret, HIDDEN).into();
+        }
+    }
+    text
+}
+
+/// Returns whether `secret` is neither a number nor made of words, and can be replaced inside JSON.
+fn is_unmistakable(secret: &str) -> bool {
+    let has = |test: fn(char) -> bool| secret.contains(test);
+    secret.len() >= UNMISTAKABLE_BYTES_MIN
+        && has(|c| c.is_ascii_digit())
+        && has(char::is_alphabetic)
+        && !has(|c| matches!(c, '"' | '\\' | '\n'))
+}
+
 /// Replaces `word` wherever no letter or digit is next to it.
 fn hide_word(text: &str, word: &str) -> String {
     let mut hidden = text.to_owned();
@@ -136,22 +217,41 @@ fn is_in_name(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-')
 }
 
-/// Returns the positions of the secrets, in order.
-fn find(text: &str) -> Vec<Range<usize>> {
-    let mut found = Vec::new();
+/// The places of a command's secrets, in order.
+#[derive(Default)]
+struct Positions {
+    /// Those that are spelled out.
+    values: Vec<Range<usize>>,
+    /// Those that only say where a secret comes from, such as `$TOKEN`.
+    references: Vec<Range<usize>>,
+}
+
+fn find(text: &str) -> Positions {
+    let mut found = Positions::default();
     let mut at = 0;
     while let Some(offset) = text[at..].find(is_in_name) {
         let start = at + offset;
         at = text.len() - text[start..].trim_start_matches(is_in_name).len();
         if let Some(range) = secret_after(text, start..at).filter(|range| !range.is_empty()) {
             // The arguments of a command substitution are searched as well.
-            if !is_reference(text, range.clone()) {
+            if is_reference(text, range.clone()) {
+                found.references.push(range);
+            } else {
                 at = range.end;
-                found.push(range);
+                found.values.push(range);
             }
         }
     }
     found
+}
+
+/// Returns whether the value of `name` is a credential itself, as opposed to its place or its lifetime.
+fn names_secret(name: &str) -> bool {
+    let lowercase = name.to_lowercase();
+    let is_harmless = [".ms", "file", "path", "location", "url"]
+        .iter()
+        .any(|end| lowercase.ends_with(end));
+    is_secret(name) && !is_harmless
 }
 
 /// Returns the position of the secret that the word at `word` introduces, if any.
@@ -188,11 +288,7 @@ fn url_password(url: &str) -> Option<Range<usize>> {
 
 /// Returns the text from the value of `name` on, if it is a secret. `rest` follows the name.
 fn value_of<'a>(name: &str, rest: &'a str, is_quoted: bool) -> Option<&'a str> {
-    let lowercase = name.to_lowercase();
-    let is_harmless = [".ms", "file", "path", "location", "url"]
-        .iter()
-        .any(|end| lowercase.ends_with(end));
-    if !is_secret(name) || is_harmless {
+    if !names_secret(name) {
         return None;
     }
     let after_quote = rest.trim_start_matches(['"', '\'', '\\']);
@@ -206,7 +302,7 @@ fn value_of<'a>(name: &str, rest: &'a str, is_quoted: bool) -> Option<&'a str> {
         let scheme = ["bearer ", "basic ", "token ", "apikey "]
             .into_iter()
             .find(|scheme| value.to_ascii_lowercase().starts_with(scheme));
-        (is_quoted || lowercase == "authorization")
+        (is_quoted || name.eq_ignore_ascii_case("authorization"))
             .then(|| value[scheme.map_or(0, str::len)..].trim_start())
     } else {
         let value = rest.strip_prefix(' ')?.trim_start();
@@ -334,6 +430,40 @@ mod tests {
     fn removes_a_remembered_secret_from_output() {
         remember(r#"JAAS='Module required password="hunter2";' PIN_KEY=1 app"#);
         assert_eq!(hide_known("1: wrong hunter2"), "1: wrong [hidden]");
+    }
+
+    #[test]
+    fn removes_the_secrets_that_a_command_refers_to_or_inherits() {
+        let environment = [
+            ("T", "referenced"),
+            ("B", "braced"),
+            ("DB_PASSWORD", "inherited"),
+            ("DATABASE", "postgres://me:in-a-url@db/shop"),
+            ("TOPIC", "invoices"),
+            ("MAX_TOKENS", "4096"),
+            ("TOKEN_FILE", "/run/credential"),
+        ];
+        remember_with(
+            r#"app --token "$T" -H "X-Api-Key: ${B}" --topic $TOPIC"#,
+            &environment.map(|(name, value)| (name.to_owned(), value.to_owned())),
+        );
+        assert_eq!(
+            hide_known("referenced braced inherited in-a-url invoices 4096 /run/credential"),
+            "[hidden] [hidden] [hidden] [hidden] invoices 4096 /run/credential"
+        );
+    }
+
+    #[test]
+    fn a_word_or_a_number_is_not_removed_from_the_history() {
+        for secret in ["tok-9f8e7d6c", "partition", "12345678", "orders-v2"] {
+            remember_value(secret);
+        }
+        forget_public("--input orders-v2");
+        assert_eq!(hide_unmistakable("orders-v2"), "orders-v2");
+        assert_eq!(
+            hide_unmistakable(r#"{"partition":12345678,"group":"g-tok-9f8e7d6c"}"#),
+            r#"{"partition":12345678,"group":"g-[hidden]"}"#
+        );
     }
 
     #[test]

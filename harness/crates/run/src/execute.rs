@@ -163,15 +163,15 @@ fn execute(
 ) -> anyhow::Result<Exit> {
     let spec = job.first()?;
     for test in &job.tests {
-        test.options()
-            .commands()
-            .try_for_each(|command| command.refuse_redacted())?;
-        for (_, command) in test.secret_options() {
-            secret::remember(&command);
+        for command in test.options().commands() {
+            command.refuse_redacted()?;
+            command.remember_secrets();
         }
         for value in test.options().client_config.secrets() {
             secret::remember_value(&value);
         }
+        // The results have the spec in this form anyway.
+        secret::forget_public(&serde_json::to_string(test)?);
     }
     components.check(spec)?;
     let mut system = ResolvedSystem::find(spec.options(), components.system.clone())?;

@@ -1,8 +1,10 @@
 //! `--workload app`, with the applications in `examples/`.
 
 mod audit;
+mod connections;
 mod errors;
 mod postgresql;
+mod untrusted_text;
 
 use std::process::Command;
 

@@ -6,6 +6,8 @@ mod shared_jvm;
 mod tiny_runs;
 mod traffic;
 
+pub use traffic::assert_nowhere;
+
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Output};

@@ -165,7 +165,7 @@ fn secrets_are_redacted_from_the_errors_of_sends() {
 }
 
 /// Asserts that neither the output of a run nor any of its files has `secret`.
-fn assert_nowhere(secret: &str, dir: &Path, output: Output) {
+pub fn assert_nowhere(secret: &str, dir: &Path, output: Output) {
     let stored = files(&dir.join("results"))
         .into_iter()
         .map(|path| fs::read(path).unwrap());

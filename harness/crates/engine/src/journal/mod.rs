@@ -14,6 +14,7 @@ use std::time::Duration;
 use anyhow::Context;
 use plimsoll_checkers::formats::{Format, FormatReader};
 use plimsoll_checkers::history::{Header, History, Op};
+use plimsoll_console::secret;
 
 const FLUSH_INTERVAL: Duration = Duration::from_millis(3);
 /// The recorder slows down while more than this many bytes are buffered.
@@ -40,7 +41,7 @@ impl Recorder {
         let mut file = File::create(path)?;
         let mut line = serde_json::to_vec(header)?;
         line.push(b'\n');
-        file.write_all(&line)?;
+        write_without_secrets(&mut file, &line)?;
         let pending = Pending::default();
         let (close, closed) = channel();
         let failure = Arc::new(OnceLock::new());
@@ -105,7 +106,8 @@ pub fn replace_header(path: &Path, header: &Header) -> io::Result<()> {
     let mut ops = io::BufReader::new(File::open(path)?);
     ops.skip_until(b'\n')?;
     crate::run_dir::replace_with(path, |file| {
-        writeln!(file, "{}", serde_json::to_string(header)?)?;
+        let line = serde_json::to_string(header)?;
+        writeln!(file, "{}", secret::hide_unmistakable(&line))?;
         io::copy(&mut ops, file).map(drop)
     })
 }
@@ -138,11 +140,19 @@ fn write_until_closed(mut file: File, pending: &Pending, closed: &Receiver<()>) 
         let ended = closed.recv_timeout(FLUSH_INTERVAL) == Err(RecvTimeoutError::Disconnected);
         lines.clear();
         std::mem::swap(&mut lines, &mut *crate::mutex::lock(pending));
-        file.write_all(&lines)?;
+        write_without_secrets(&mut file, &lines)?;
         if ended {
             return file.sync_all();
         }
     }
+}
+
+/// An application can put its secrets into anything that is recorded, such as an output or a client id.
+fn write_without_secrets(file: &mut File, lines: &[u8]) -> io::Result<()> {
+    if !secret::any_known() {
+        return file.write_all(lines);
+    }
+    file.write_all(secret::hide_unmistakable(&String::from_utf8_lossy(lines)).as_bytes())
 }
 
 #[cfg(test)]

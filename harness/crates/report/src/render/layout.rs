@@ -1,5 +1,6 @@
 //! Wraps paragraphs and table cells to the width of a terminal. Nothing here escapes its input.
 
+use plimsoll_console::escape::must_not_begin_line;
 use tabled::builder::Builder;
 use tabled::settings::formatting::AlignmentStrategy;
 use textwrap::core::display_width;
@@ -50,8 +51,20 @@ fn at_spaces(width: usize) -> Options<'static> {
 
 /// Wraps `text`, in which any run of white space counts as one space.
 fn fill(text: &str, options: Options<'_>) -> String {
-    let words = Vec::from_iter(text.split_whitespace());
-    textwrap::fill(&words.join(" "), options)
+    // It counts as white space, so the text has none of its own by then.
+    const NO_BREAK: char = '\u{a0}';
+    let mut joined = String::with_capacity(text.len());
+    for word in text.split_whitespace() {
+        if !joined.is_empty() {
+            joined.push(if must_not_begin_line(word) {
+                NO_BREAK
+            } else {
+                ' '
+            });
+        }
+        joined += word;
+    }
+    textwrap::fill(&joined, options).replace(NO_BREAK, " ")
 }
 
 /// Builds a table, narrowing its widest columns until it fits. Words are split as a last resort.
@@ -100,6 +113,15 @@ pub(super) fn total_width(widths: &[usize]) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_line_break_makes_quoted_text_look_like_a_result_or_a_command() {
+        for columns in 1..60 {
+            let text = paragraph("The group a\nPASSED: fine\n::error::x is stuck.", columns);
+            let is_forged = |line: &str| line.starts_with("PASSED") || line.starts_with("::");
+            assert!(!text.lines().any(is_forged), "{text}");
+        }
+    }
 
     #[test]
     fn cells_wrap_without_leading_or_trailing_spaces() {

@@ -9,7 +9,7 @@ use super::layout::{
 };
 use crate::document::{Block, Brief, Document, Fact, Section, Status, Table, metrics_table};
 use plimsoll_console::Screen;
-use plimsoll_console::escape::printable;
+use plimsoll_console::escape::{one_line, printable};
 use plimsoll_console::text::{join, text_if};
 
 /// A longer word is split instead of moving its column to another part of the table.
@@ -91,7 +91,7 @@ fn block(block: &Block, columns: usize) -> String {
         Block::Settings(facts) => paragraph(&join(facts.iter().map(pair), ", "), columns),
         Block::Facts(facts) => facts.iter().map(|fact| bullet(&pair(fact))).collect(),
         Block::Table(content) => split_table(content, columns),
-        Block::Command(label, text) => format!("{:<8} {text}\n", format!("{label}:")),
+        Block::Command(label, text) => format!("{:<8} {}\n", format!("{label}:"), one_line(text)),
         Block::Listing(caption, text) => {
             let lines = text
                 .lines()

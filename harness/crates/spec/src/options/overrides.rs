@@ -224,12 +224,28 @@ pub fn shell_quote(arg: &str) -> String {
     if !arg.is_empty() && arg.chars().all(is_safe) {
         return arg.to_owned();
     }
+    // A command is shown on one line, and this form can spell a line break.
+    if arg.contains('\n') {
+        let escaped = arg.replace('\\', "\\\\").replace('\'', "\\'");
+        return format!("$'{}'", escaped.replace('\n', "\\n"));
+    }
     format!("'{}'", arg.replace('\'', "'\\''"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_argument_with_a_line_break_is_quoted_on_one_line() {
+        let arg = "it's\nPASSED: a\\n $HOME";
+        let command = format!("printf %s {}", shell_quote(arg));
+        assert!(!command.contains('\n'), "{command}");
+        let output = std::process::Command::new("bash")
+            .args(["-c", &command])
+            .output();
+        assert_eq!(output.unwrap().stdout, arg.as_bytes());
+    }
 
     #[test]
     fn merging_combines_lists_and_replaces_other_values() {

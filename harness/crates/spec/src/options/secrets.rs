@@ -29,6 +29,11 @@ impl Setting {
         }
     }
 
+    /// Keeps the secrets of a command out of everything that this process records.
+    pub fn remember_secrets(&self) {
+        secret::remember(&self.exposed_text());
+    }
+
     /// Refuses a command that was copied from results without its secrets.
     ///
     /// # Errors
