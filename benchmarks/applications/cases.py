@@ -178,6 +178,49 @@ def debezium():
     ]  # fmt: skip
 
 
+def partner_url():
+    return f"http://localhost:{os.environ['PARTNER_PORT']}"
+
+
+def relay(mode):
+    url, binary = partner_url(), go("relay", "1.62.0", "github.com/IBM/sarama@v1.62.0")
+    return [
+        "--app", f"MODE={mode} WEBHOOK_URL={url}/hook RELAY_BROKERS={{bootstrap}} {binary}",
+        "--input", "tickets", "--record-template", '{"ticket":{id}}', "--app-forward", os.environ["PARTNER_PORT"],
+        "--setup-command", f"curl -sfX DELETE {url}/ids", "--output-command", f"curl -sf {url}/ids",
+    ]  # fmt: skip
+
+
+def billing(side_writes):
+    directory, programs = SERVICES / "python/billing", venv("honcho==2.0.0").parent
+    app = f"cd {directory} && SIDE_WRITES={side_writes} PATH={programs}:$PATH honcho start"
+    inputs = ["--input", "usage", "--input-file", f"{directory}/samples.jsonl"]
+    return ["--app", app, *inputs, "--output", "invoices", "--output-id", "json:/usage_id"]
+
+
+def cached_schema(variant):
+    def build(directory):
+        subprocess.run([venv("kafka-python==3.0.9"), SERVICES / "python/avro/samples.py", directory / "records", "7000"], check=True)
+
+    environment = f"STAMP=0 REGISTRY_URL={partner_url()} METERS_BROKERS={{bootstrap}}"
+    inputs = ["--input", "readings", "--input-file", f"{built('readings', build)}/records"]
+    return [*python("avro/meters", variant, environment=environment), *inputs, "--output", "charges", "--app-forward", os.environ["PARTNER_PORT"]]
+
+
+def celery():
+    interpreter = venv("celery==5.7.0")
+
+    def sqlite(statement):
+        return f'''cd "$STATE" && {interpreter} -c "import sqlite3; db = sqlite3.connect('thumbs.db', timeout=20); {statement}" '''
+
+    app = f'cd "$STATE" && PYTHONPATH={SERVICES}/python {interpreter} -B -m celery -A celery_tasks worker -c 2'
+    return [
+        "--app", app, "--input", "thumbs", "--record-template", (SERVICES / "python/celery_task.json").read_text().strip(),
+        "--setup-command", 'rm -rf "$STATE"; mkdir "$STATE"; ' + sqlite("db.execute('create table thumbs(id)')"),
+        "--output-command", sqlite("[print(*row) for row in db.execute('select id from thumbs')]"),
+    ]  # fmt: skip
+
+
 def twins(name, causes, options=list, environment=""):
     def case(variant):
         return lambda: python(name, variant, environment=environment) + options()
@@ -225,6 +268,13 @@ CASES = [
     ("faststream 0.6.2", EARLY_COMMIT, lambda: faststream("0.6.2")),
     # It no longer auto-commits, but its asynchronous commit can include the next record.
     ("faststream 0.6.7", EARLY_COMMIT, lambda: faststream("0.6.7")),
+    ("relay status", "dropped-in-dependency-fault", lambda: relay("status")),
+    ("relay correct", None, lambda: relay("correct")),
+    ("billing unconfirmed", f"{EARLY_COMMIT} ignored-delivery-error", lambda: billing("unconfirmed")),
+    ("billing confirmed", None, lambda: billing("confirmed")),
+    ("cached_schema skip", "dropped-in-dependency-fault", lambda: cached_schema("skip")),
+    ("cached_schema retry", None, lambda: cached_schema("retry")),
+    ("celery 5.7", EARLY_COMMIT, celery),
     ("spring sync", None, lambda: spring("sync")),
     ("spring fire", EARLY_COMMIT, lambda: spring("fire")),
     ("spring db", "dropped-in-dependency-fault", lambda: spring("db")),

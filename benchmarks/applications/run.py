@@ -3,7 +3,7 @@
 
 Usage: benchmarks/applications/run.py BINARY [--seeds 1,2,3] [--only REGEX] [--jobs N] [--out DIR] [-- AUDIT OPTIONS]
 
-It needs Python's venv module, Java 17, Maven, Go, Node, micromamba and PostgreSQL. The options of each service describe
+It needs Python's venv module, Java 17, Maven, Go, Node, curl, micromamba and PostgreSQL. The options of each service describe
 only its inputs, outputs and invariants. The exit code is 1 if any result is wrong.
 """
 
@@ -23,14 +23,30 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from cases import CASES
+from cases import CASES, SERVICES
 from record import record
 
 
 @contextlib.contextmanager
+def partner_api():
+    """Starts a webhook and schema registry, and names its port in the environment."""
+    with socket.socket() as free:
+        free.bind(("127.0.0.1", 0))
+        os.environ["PARTNER_PORT"] = port = str(free.getsockname()[1])
+    with subprocess.Popen([sys.executable, SERVICES / "python/partner_api.py", port]) as server:
+        try:
+            while subprocess.run(["curl", "-s", f"http://127.0.0.1:{port}/ids"]).returncode != 0:
+                assert server.poll() is None, "partner_api.py has exited"
+                time.sleep(0.1)
+            yield
+        finally:
+            server.terminate()
+
+
+@contextlib.contextmanager
 def environment():
-    """Starts a disposable PostgreSQL, and names it and a state directory in the environment."""
-    with tempfile.TemporaryDirectory() as directory, socket.socket() as free:
+    """Starts disposable dependencies, and names them and a state directory in the environment."""
+    with partner_api(), tempfile.TemporaryDirectory() as directory, socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         os.environ.update(PGHOST="127.0.0.1", PGUSER="postgres", PGPORT=str(free.getsockname()[1]), STATE=f"{directory}/state")
         free.close()

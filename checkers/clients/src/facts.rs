@@ -8,7 +8,7 @@ use plimsoll_checkers_core::guarantees::{Guarantees, Scope};
 use plimsoll_checkers_core::history::events::topic_of;
 use plimsoll_checkers_core::history::pipeline::{
     CommittedOffsets, Consuming, ControlRuns, Drain, EndOffsets, FEEDER, FINAL_READER,
-    InputDescription, Join, OutputKeys, PartitionRead, PipelineInfo, Resent,
+    InputDescription, Join, OutputKeys, PartitionRead, PipelineInfo, Resent, is_streams_topic,
 };
 use plimsoll_checkers_core::history::request_log::Request;
 use plimsoll_checkers_core::history::{
@@ -264,6 +264,31 @@ impl<'h> Facts<'h> {
     /// Returns the end of the wait for the subject, if it did not finish its input.
     pub fn failed_drain(&self) -> Option<&Observed<'h, Drain>> {
         self.drain.as_ref().filter(|drain| !drain.drained)
+    }
+
+    /// Returns whether a restart would deliver the input at `offset` of `partition` again, because the
+    /// subject commits, and had not committed past it when it had drained.
+    pub fn is_pending(&self, partition: &str, offset: i64) -> bool {
+        self.drain.as_ref().is_some_and(|drain| {
+            let has_commits = drain.committed.values().any(|committed| *committed > 0);
+            let committed = drain.committed.get(partition);
+            drain.drained && has_commits && committed.is_none_or(|committed| offset >= *committed)
+        })
+    }
+
+    /// Returns whether `topic` can take an input in place of an output, as one for retries or dead letters
+    /// does.
+    pub fn can_take_inputs(&self, topic: &str) -> bool {
+        let named_output = self
+            .header
+            .pipeline
+            .as_ref()
+            .and_then(|info| info.output.as_deref());
+        let is_output = [named_output, self.info.output.as_deref()].contains(&Some(topic));
+        let has_other_role = self.control_runs().is_some_and(|runs| {
+            runs.other_outputs.contains_key(topic) || runs.untested_topics.contains(topic)
+        });
+        !is_output && !has_other_role && !is_streams_topic(topic)
     }
 
     /// Returns the `acks` of `request`, if it is a send to the output topic.

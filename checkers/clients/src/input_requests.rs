@@ -41,6 +41,8 @@ pub(super) struct InputRequests<'h> {
     fetches: BTreeMap<i64, Vec<&'h SentRequest>>,
     /// By input id, the attempts to send an output of it.
     sends: BTreeMap<i64, Vec<&'h SentRequest>>,
+    /// By input id, the attempts to [hand it to another topic](Facts::can_take_inputs) that ask for a response.
+    handovers: BTreeMap<i64, Vec<&'h SentRequest>>,
     /// By partition.
     commits: BTreeMap<&'h str, Vec<Commit<'h>>>,
     /// The inputs that were written to a topic from which a later stage of the application reads.
@@ -63,6 +65,7 @@ impl<'h> InputRequests<'h> {
             instances: &facts.timeline.instances,
             fetches: BTreeMap::new(),
             sends: BTreeMap::new(),
+            handovers: BTreeMap::new(),
             commits: BTreeMap::new(),
             forwarded: BTreeSet::new(),
         };
@@ -94,8 +97,16 @@ impl<'h> InputRequests<'h> {
                 for id in ids.iter().flat_map(|id| facts.join().parts(*id)) {
                     self.sends.entry(id).or_default().push(request);
                 }
-            } else if request.is_confirmed() && consumed_topics.contains(topic_of(partition)) {
+                continue;
+            }
+            let topic = topic_of(partition);
+            if request.is_confirmed() && consumed_topics.contains(topic) {
                 self.forwarded.extend(ids);
+            }
+            if request.fields.acks != Some(0) && facts.can_take_inputs(topic) {
+                for id in ids {
+                    self.handovers.entry(*id).or_default().push(request);
+                }
             }
         }
     }
@@ -136,6 +147,21 @@ impl<'h> InputRequests<'h> {
         self.sends.get(&id).cloned().unwrap_or_default()
     }
 
+    /// Returns the attempts to write the input `id` to another topic, such as one for dead letters.
+    pub fn handovers(&self, id: i64) -> &[&'h SentRequest] {
+        self.handovers.get(&id).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the [handovers](Self::handovers) of `id`, if they all failed and it had no other send. They
+    /// then stand for its output.
+    pub fn failed_handovers(&self, id: i64) -> &[&'h SentRequest] {
+        let handovers = self.handovers(id);
+        if self.sends.contains_key(&id) || handovers.iter().any(|send| send.is_confirmed()) {
+            return &[];
+        }
+        handovers
+    }
+
     /// Returns the `acks` of each attempt to write an output of `id` that the application took for a success.
     pub fn trusted_acks(&self, id: i64) -> Vec<i16> {
         self.sends(id)
@@ -143,6 +169,23 @@ impl<'h> InputRequests<'h> {
             .filter(|send| send.fields.acks == Some(0) || send.is_confirmed())
             .filter_map(|send| send.fields.acks)
             .collect()
+    }
+
+    /// Returns whether an output of `id` was acknowledged under the sequence number of an earlier batch
+    /// without it. The broker takes such a batch for a retry, and does not append it.
+    pub fn has_reused_sequence(&self, id: i64) -> bool {
+        let is_taken = |send: &SentRequest| {
+            let mut earlier = self.all.sent_before(send.sent_ns).iter();
+            earlier.any(|other| {
+                other.produced() == send.produced()
+                    && other.fields.producer == send.fields.producer
+                    && other.fields.sequence == send.fields.sequence
+                    && other.outcome() != Outcome::Fail
+                    && !other.fields.values.contains(&id)
+            })
+        };
+        let mut sends = self.sends(id).into_iter();
+        sends.any(|send| send.fields.producer.is_some() && send.is_acknowledged() && is_taken(send))
     }
 
     /// Returns the first commit that names the offset of `input` itself, after it was fetched.

@@ -341,10 +341,15 @@ fn request(verb: &str, ids: Vec<i64>) -> Request {
         "send" | "forward" => (send(-1), Some(&ok), Some(&ok)),
         "send-weak" => (send(1), Some(&ok), Some(&ok)),
         "send-unanswered" => (send(-1), Some(&ok), None),
-        "reset" => (discarded, None, None),
+        "reset" | "forward-reset" => (discarded, None, None),
         "cancel" => (send(-1), None, None),
-        "reject" => (discarded, None, Some(&rejection)),
+        "reject" | "forward-rejected" => (discarded, None, Some(&rejection)),
         "commit" => (commit, Some(&ok), Some(&ok)),
+        // The first number is the generation of the group.
+        "commit-in" => {
+            commit.fields.generation = Some(first as i32);
+            (commit, Some(&ok), Some(&ok))
+        }
         "commit-unanswered" => (commit, None, None),
         "commit-withheld" => (commit, Some(&ok), None),
         "commit-refused" => (commit, Some(&rejection), Some(&rejection)),
@@ -352,6 +357,11 @@ fn request(verb: &str, ids: Vec<i64>) -> Request {
         "commit-txn" | "abort-txn" => (end, Some(&ok), Some(&ok)),
         "commit-expired-txn" => (end, Some(&too_late), Some(&too_late)),
         "idempotent" => (idempotent, Some(&ok), Some(&ok)),
+        // It has the sequence number of the input before it.
+        "idempotent-reused" => {
+            idempotent.fields.sequence = Some(first as i32 - 1);
+            (idempotent, Some(&ok), Some(&ok))
+        }
         "idempotent-unanswered" => (idempotent, Some(&ok), None),
         "lookup" => (lookup, Some(&ok), Some(&ok)),
         "join" => (join, Some(&joined), Some(&joined)),

@@ -50,6 +50,11 @@ impl FaultKind {
         matches!(self, Self::Request(_))
     }
 
+    /// Returns whether the fault can hit only a dependency that speaks HTTP.
+    pub fn needs_http(self) -> bool {
+        self == Self::DependencyErrors
+    }
+
     /// Returns whether the fault acts between the client instances and a service that they use.
     pub fn affects_dependency(self) -> bool {
         self.needs(Need::Dependency)

@@ -32,7 +32,7 @@ pub use operation::Operation;
 pub use partition::Partition;
 pub use pause::Pause;
 pub use plane::{Plane, PlanePorts};
-pub use request::{Api, ApiErrors, ErrorCode, RequestFault};
+pub use request::{Api, ApiErrors, ErrorCode, RequestFault, TopicChoice};
 pub use spec::{DataLoss, Effect, FaultGroup, FaultSpec, FaultTargets, Need};
 pub use strength::Percent;
 pub use table::{FaultKind, OperationKind, RequestAction};

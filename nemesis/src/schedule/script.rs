@@ -153,8 +153,11 @@ pub enum Action {
     },
     /// Runs the steps once per node or rack, with [`NodeGroup::variable`] assigned to it.
     ForEach(NodeGroup, Vec<Step>),
-    /// Runs the steps once per dependency. Faults of one kind hit the dependencies in turn.
+    /// Runs the steps once per dependency that their faults can hit. It is unrolled before the run.
     ForEachDependency(Vec<Step>),
+    /// Runs the steps once per topic that an application writes, and aims their rejections at it. It is
+    /// unrolled before the run.
+    ForEachTopic(Vec<Step>),
     /// Starts steps that run beside the following ones. Each side waits for, and heals, only its own faults.
     Meanwhile(Vec<Step>),
     /// Sends extra input to an application.
@@ -179,8 +182,22 @@ impl Action {
     /// Returns the steps that this one contains.
     pub fn body(&self) -> &[Step] {
         match self {
-            Self::ForEach(_, body) | Self::ForEachDependency(body) | Self::Meanwhile(body) => body,
+            Self::ForEach(_, body)
+            | Self::ForEachDependency(body)
+            | Self::ForEachTopic(body)
+            | Self::Meanwhile(body) => body,
             _ => &[],
+        }
+    }
+
+    /// Returns the steps that this one contains for modification, if it can have any.
+    pub fn body_mut(&mut self) -> Option<&mut Vec<Step>> {
+        match self {
+            Self::ForEach(_, body)
+            | Self::ForEachDependency(body)
+            | Self::ForEachTopic(body)
+            | Self::Meanwhile(body) => Some(body),
+            _ => None,
         }
     }
 }

@@ -28,8 +28,6 @@ pub struct Script {
     pub metadata_age_ms: u64,
     /// How long a node may take to start, in milliseconds.
     pub start_limit_ms: u64,
-    /// The number of services that the client instances use.
-    pub dependencies: usize,
 }
 
 impl Script {
@@ -41,7 +39,6 @@ impl Script {
             client_delay_ms: 0,
             metadata_age_ms: 0,
             start_limit_ms: 0,
-            dependencies: 0,
         }
     }
 

@@ -20,7 +20,7 @@ use crate::affected::Affected;
 use crate::end_to_end::check_order;
 use crate::input_requests::InputRequests;
 use crate::time::MILLISECOND_NS;
-use crate::{Facts, Observed, PipelineVerdict, pairs};
+use crate::{Facts, Input, Observed, PipelineVerdict, pairs};
 
 /// An application that got this many inputs per key after its start was fast enough to show a cache.
 const CACHE_INPUTS_PER_KEY: usize = 4;
@@ -36,6 +36,23 @@ pub(super) struct ControlRun<'h> {
     pub facts: Facts<'h>,
     pub requests: Option<InputRequests<'h>>,
     pub outputs: Vec<Output>,
+    /// The inputs that have no output, and that a restart would deliver again. They were neither lost nor
+    /// filtered out.
+    pending: BTreeSet<i64>,
+}
+
+fn pending_inputs(facts: &Facts<'_>) -> BTreeSet<i64> {
+    let delivered = BTreeSet::from_iter(facts.output_log.ids());
+    let is_pending = |input: &&Input<'_>| {
+        let is_uncommitted = |offset| facts.is_pending(input.partition, offset);
+        !delivered.contains(&input.id) && input.offset.is_some_and(is_uncommitted)
+    };
+    facts
+        .inputs
+        .iter()
+        .filter(is_pending)
+        .map(|input| input.id)
+        .collect()
 }
 
 impl<'h> ControlRun<'h> {
@@ -49,6 +66,7 @@ impl<'h> ControlRun<'h> {
         Ok(Self {
             requests: InputRequests::read(&facts)?,
             outputs: recorded_outputs(&facts)?,
+            pending: pending_inputs(&facts),
             facts,
         })
     }
@@ -104,6 +122,18 @@ impl<'h> ControlRun<'h> {
         let requests = self.requests().iter();
         let topics = requests.filter_map(|request| request.produced().map(topic_of));
         topics.filter(|topic| Some(*topic) != output).collect()
+    }
+
+    /// Returns whether a rejection of a write to `topic` can be tested: the application asks for responses
+    /// there, and the topic `is_output` or gets copies of inputs.
+    pub fn awaits_writes_to(&self, topic: &str, is_output: bool) -> bool {
+        let first_id = self.facts.first_id.unwrap_or(1);
+        let is_input = |id: &i64| *id >= first_id && self.facts.input(*id).is_some();
+        self.requests().iter().any(|request| {
+            request.produced().map(topic_of) == Some(topic)
+                && request.fields.acks != Some(0)
+                && (is_output || request.fields.values.iter().any(is_input))
+        })
     }
 
     /// Returns whether some inputs ended in `topic` instead of the output, as dead letters do.
@@ -212,8 +242,8 @@ impl<'h> ControlRun<'h> {
         names.any(|name| !varying.contains(name) && is_total(&self.outputs, name, steps_min))
     }
 
-    /// Returns the number of outputs of each input. Those that were probes or went to another topic, in
-    /// this run or in the `other`, are left out.
+    /// Returns the number of outputs of each input. Those that were probes, went to another topic or were
+    /// still pending, in this run or in the `other`, are left out.
     pub fn output_counts(&self, other: &Self) -> OutputCounts {
         // A consumer with `auto.offset.reset=latest` skips some of the probes.
         let first_id = self.facts.first_id.max(other.facts.first_id).unwrap_or(1);
@@ -222,6 +252,8 @@ impl<'h> ControlRun<'h> {
                 && self.facts.join().is_first_part(*id)
                 && !self.facts.expected.is_diverted(*id)
                 && !other.facts.expected.is_diverted(*id)
+                && !self.pending.contains(id)
+                && !other.pending.contains(id)
         });
         let mut counts: OutputCounts = ids.map(|id| (id, 0)).collect();
         for id in self.outputs.iter().filter_map(|output| output.id) {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::pipeline::{
-    ControlRuns, Output, Shape, SideRole, Sum, is_streams_topic,
+    ControlRuns, DependencyUse, Output, Shape, SideRole, Sum, is_streams_topic,
 };
 use plimsoll_checkers_core::history::{History, HistoryError};
 use plimsoll_checkers_core::statistics::{and_list, seconds, with_separators};
@@ -15,6 +15,7 @@ use super::control_run::ControlRun;
 use super::early_commits::EarlyCommits;
 use super::other_outputs::name_topic;
 use super::{practices, shape, speed, sums};
+use crate::Observed;
 use crate::time::ms_to_ns;
 
 /// Two runs can agree by chance on fewer records of another topic, such as on their heartbeats. This is half
@@ -38,6 +39,7 @@ pub fn learn_control_runs(
     let mut learned = learn_output(&mut first, second.as_mut())?;
     learned.input_causes.extend(first.livelock()?);
     if let Some(second) = &second {
+        learned.is_unfinished |= second.facts.incomplete_reason().is_some();
         learned.input_causes.extend(second.livelock()?);
         if matches!(learned.shape, Shape::Each(_) | Shape::Varying) {
             learned.input_causes.extend(first.reordering()?);
@@ -48,8 +50,24 @@ pub fn learn_control_runs(
             learned.start_ms = second.start_ms()?;
         }
         learn_other_topics(&first, second, &mut learned)?;
+        learned.written_topics = written_topics(&first, &learned);
     }
+    let dependencies = Observed::<DependencyUse>::all(first.facts.history)?.into_iter();
+    learned.dependencies = dependencies.map(|observed| observed.value).collect();
     Ok(learned)
+}
+
+/// Computes [`ControlRuns::written_topics`]. Kafka Streams treats its internal topics like its outputs.
+fn written_topics(run: &ControlRun<'_>, learned: &ControlRuns) -> BTreeSet<String> {
+    let output = run.facts.info.output.as_deref();
+    let mut topics = run.other_topics();
+    topics.extend(output);
+    topics.retain(|topic| {
+        let is_output = Some(*topic) == output || learned.other_outputs.contains_key(*topic);
+        let is_tested = !is_streams_topic(topic) && !learned.untested_topics.contains(*topic);
+        is_tested && run.awaits_writes_to(topic, is_output)
+    });
+    topics.into_iter().map(str::to_owned).collect()
 }
 
 /// Returns what the runs show about their output, and takes its contents from the `first`.
@@ -162,6 +180,7 @@ fn learn_from_first(run: &ControlRun<'_>) -> Result<ControlRuns, HistoryError> {
         first_id: facts.first_id.unwrap_or(0),
         join: facts.join(),
         has_ids: run.has_ids(),
+        is_unfinished: facts.incomplete_reason().is_some(),
         start_ms: run.start_ms()?,
         resting_commit: run.resting_commit().unwrap_or_default(),
         // The longer intervals of an application that commits after each batch are pauses in its input.

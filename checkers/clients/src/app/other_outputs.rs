@@ -75,7 +75,9 @@ impl OtherOutputs {
             return;
         }
         for cause in &mut verdict.input_causes {
-            cause.topics.extend(facts.info.output.clone());
+            if cause.topics.is_empty() {
+                cause.topics.extend(facts.info.output.clone());
+            }
         }
         self.extend_summary(facts, verdict);
         for (topic, other) in self.verdicts {

@@ -36,6 +36,7 @@ fn is_followed(practice: Practice, facts: &Facts<'_>, all: &[SentRequest]) -> bo
             let outputs = of(Api::Produce).filter(|send| facts.output_acks(send).is_some());
             is_always(outputs, |send| send.fields.producer.is_some())
         }
+        Practice::Sink => facts.info.output.is_none(),
         Practice::Transactions => sends(Api::EndTxn),
         Practice::OffsetsInTransactions => sends(Api::TxnOffsetCommit),
         Practice::FencedTransactions => is_always(of(Api::TxnOffsetCommit), |commit| {

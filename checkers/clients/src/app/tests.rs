@@ -109,6 +109,33 @@ fn assert_verdict(run: &TestRun, valid: Validity, violations: &[Anomaly]) {
 }
 
 #[test]
+fn an_input_that_a_control_run_has_not_committed_is_neither_lost_nor_filtered() {
+    let lacks_last = without(&copies(), 9);
+    let history = |records: &Records, committed: i64| {
+        let mut run = run("at-least-once", &ControlRuns::default(), records);
+        let offsets = |offset| Offsets::from([("input-0".to_owned(), offset)]);
+        let drain = Drain {
+            drained: true,
+            committed: offsets(committed),
+            end: offsets(10),
+            ..Drain::default()
+        };
+        run.push(drain.to_op());
+        History::new(Some(run.header), run.ops).unwrap()
+    };
+    for (other, committed, losses) in [
+        (copies(), 9, 0),
+        (lacks_last.clone(), 9, 0),
+        (copies(), 10, 1),
+    ] {
+        let (first, second) = (history(&lacks_last, committed), history(&other, committed));
+        let learned = learn_control_runs(&first, Some(&second)).unwrap();
+        assert_eq!(learned.shape, Shape::Each(1));
+        assert_eq!(learned.input_causes.len(), losses, "{committed}");
+    }
+}
+
+#[test]
 fn an_application_that_asked_for_a_missing_feature_neither_passes_nor_fails() {
     use plimsoll_checkers_core::history::events::{FeatureKind, MissingFeature};
 

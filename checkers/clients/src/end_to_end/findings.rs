@@ -16,6 +16,7 @@ use crate::{Facts, Input, input, offsets_were};
 const AFTER_COMMIT_NS: u64 = 10 * SECOND_NS;
 
 const ACKNOWLEDGED: &str = "The output was sent and not rejected, so the cluster may have lost it.";
+const REUSED_SEQUENCE: &str = "The client library sent the output with the sequence number of an earlier batch, so the broker acknowledged it without appending it.";
 const NEAR_BROKER_FAULT: &str = "A broker fault was near, so the output may have been written and then lost. Check the producer's acks and error handling.";
 const MOVED_PAST: &str = "The records are in the input topic, and the consumer moved past them.";
 const UNFLUSHED: &str = "No later input of the partition has an output, even after a wait and SIGTERM. The application stopped writing, or does not flush its buffer on shutdown.";
@@ -117,6 +118,11 @@ impl<'f> FindingWriter<'f> {
         let has_output_topic = self.facts.info.output.is_some();
         let outputs = self.facts.expected.count(id) as usize;
         if self
+            .requests
+            .is_some_and(|requests| requests.has_reused_sequence(id))
+        {
+            Component::Client.because(REUSED_SEQUENCE)
+        } else if self
             .requests
             .is_some_and(|requests| requests.trusted_acks(id).len() >= outputs)
         {

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::history::Outcome;
-use plimsoll_checkers_core::history::pipeline::Offsets;
 
 use crate::input_requests::InputRequests;
 use crate::{Facts, FinalRead, Input, Probes, input};
@@ -188,13 +187,9 @@ fn was_awaited(facts: &Facts<'_>, record: &InputRange<'_>) -> bool {
     let Some(drain) = &facts.drain else {
         return false;
     };
-    let is_below = |offsets: &Offsets| {
-        let offset = offsets.get(record.first.partition);
-        offset.is_some_and(|&offset| record.first_offset < offset)
-    };
-    let has_commits = drain.committed.values().any(|offset| *offset > 0);
-    let is_uncommitted = drain.drained && has_commits && !is_below(&drain.committed);
-    is_below(&drain.end) && !is_uncommitted
+    let (partition, offset) = (record.first.partition, record.first_offset);
+    let end = drain.end.get(partition);
+    end.is_some_and(|end| offset < *end) && !facts.is_pending(partition, offset)
 }
 
 fn append<'f>(ranges: &mut Vec<InputRange<'f>>, next: InputRange<'f>) {

@@ -21,6 +21,8 @@ pub enum Practice {
     CommitsOnlyInTransactions,
     /// It sets some inputs aside in a dead-letter topic, or in another topic that nothing reads.
     DeadLetters,
+    /// It writes its outputs to a sink such as a database, and so has no producer to wait for.
+    Sink,
 }
 
 impl Practice {

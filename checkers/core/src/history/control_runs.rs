@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use super::dependency::DependencyUse;
 use super::join::Join;
 use super::side_topic::SideRole;
 use crate::cause::{CauseSummary, Practices};
@@ -122,6 +123,13 @@ pub struct ControlRuns {
     pub intermediate_topics: BTreeSet<String>,
     /// The other topics whose records do not follow from the inputs, or that the user ignores.
     pub untested_topics: BTreeSet<String>,
+    /// The topics to which it writes its outputs or hands inputs, such as dead letters, and whose
+    /// responses it asks for. It is empty without a request log.
+    pub written_topics: BTreeSet<String>,
+    /// How it uses each dependency. It is empty if that was not observed.
+    pub dependencies: Vec<DependencyUse>,
+    /// Whether one of the runs ended before the application had finished its inputs.
+    pub is_unfinished: bool,
     /// The causes of any lost inputs, reordered inputs or stalls in these runs, which had no
     /// faults.
     pub input_causes: Vec<CauseSummary>,

@@ -11,6 +11,7 @@ use std::borrow::Cow;
 pub mod calls;
 mod cleanup;
 mod control_runs;
+mod dependency;
 mod error;
 pub mod error_code;
 pub mod events;

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 pub use super::Observation;
 pub use super::control_runs::{ControlRuns, Output, OutputsPerInput, RestingCommit, Shape, Sum};
+pub use super::dependency::{DependencyUse, Usage};
 use super::error::OpError;
 pub use super::input_description::InputDescription;
 pub use super::join::Join;
@@ -386,6 +387,7 @@ super::observation::observations! {
     InstanceLog = "instance-log",
     Restart = "restart",
     ControlRuns = "control-runs",
+    DependencyUse = "dependency-use",
     TableWrite = "table-write",
     TableRead = "table-read",
 }

@@ -358,6 +358,13 @@ fn variables(options: &Options, is_set: impl Fn(Key) -> bool) -> Vec<(String, St
 }
 
 impl Containers {
+    /// Returns whether this may be a control run, which learns how the application uses its dependencies.
+    fn observes_dependencies(&self, effective: &Effective<'_>) -> bool {
+        !self.compose.dependencies.is_empty()
+            && effective.options.control_runs.is_some()
+            && !effective.faults().any(|_| true)
+    }
+
     fn attach(&mut self, options: &Options, dir: &RunDir) -> anyhow::Result<()> {
         let logs = dir.path().join(INSTANCE_LOG_DIR);
         if let Some(count) = options.instance_count() {
@@ -461,6 +468,10 @@ impl Cluster for Containers {
         }
         if effective.faults().any(FaultKind::affects_dependency) {
             self.live.nemeses.push(self.compose.dependency_nemesis()?);
+        } else if self.observes_dependencies(effective) && self.compose.dependency_nemesis().is_ok()
+        {
+            // If the relays cannot start, the use stays unknown, and a fault that needs them says why.
+            self.info.dependency_traffic = Some(self.compose.dependency_traffic());
         }
         self.compose.interrupt.check()?;
         self.live.prepare(&mut self.info, effective, None)

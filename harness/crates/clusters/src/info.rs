@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_engine::forward::TrafficSource;
 use plimsoll_engine::runner::real::Monitor;
 use plimsoll_engine::system::{Instances, Layout};
 use plimsoll_kafka_client::messages::BrokerMetadata;
@@ -56,6 +57,8 @@ pub struct ClusterInfo {
     pub instances: Instances,
     /// The services that the instances use and that faults can disturb.
     pub dependencies: Vec<String>,
+    /// What the instances have sent to those services, if that is observed.
+    pub dependency_traffic: Option<TrafficSource>,
     /// The proxy for request faults, once it has started.
     pub proxy: Option<Proxy>,
     /// The proxy through which the user's own clients connect. It serves all runs on this cluster.
@@ -98,6 +101,7 @@ impl ClusterInfo {
             instances: Instances::default(),
             backup: None,
             dependencies: Vec::new(),
+            dependency_traffic: None,
             proxy: None,
             host_proxy: None,
             pinned_ports: Vec::new(),

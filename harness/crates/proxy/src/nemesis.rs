@@ -97,7 +97,9 @@ impl Nemesis for RequestNemesis {
         };
         let Some((route, proof)) = self.first_hit_or_disarm(planned.id) else {
             let name = FaultKind::Request(fault.action).name();
-            let unmatched = || format!("no client sent a request that matches the {name} fault");
+            let topics = fault.topics.suffix();
+            let unmatched =
+                || format!("no client sent a request{topics} that matches the {name} fault");
             return Ok(Injection::Skipped(
                 resolve(fault, view).err().unwrap_or_else(unmatched),
             ));

@@ -156,7 +156,7 @@ impl Rule {
             [] => format!("rejected with {error}"),
             some => format!("rejected with {error} for the partitions {some:?}"),
         };
-        self.hit(route, request, &effect);
+        self.hit(route, request, &(effect + &self.fault.topics.suffix()));
         let rejection = Rejection {
             client: (route.client != LOCAL_CLIENTS).then(|| route.client.clone()),
             error,

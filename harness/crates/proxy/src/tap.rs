@@ -158,7 +158,7 @@ impl Tap {
             if error.denies_append() && recording.is_some_and(Recording::is_retry) {
                 return None;
             }
-            RejectedWrite::new(request, frame, fault, error)
+            RejectedWrite::new(request, frame, fault, error, &self.recorder.topic_names())
         })
     }
 

@@ -57,6 +57,7 @@ fn items(list: Option<&str>) -> impl Iterator<Item = &str> {
 }
 
 fn ignore_topic(topic: &str, control_runs: &mut ControlRuns) {
+    control_runs.written_topics.remove(topic);
     if control_runs.other_outputs.remove(topic).is_some() {
         control_runs.untested_topics.insert(topic.to_owned());
         control_runs

@@ -58,6 +58,7 @@ mod site_map;
 mod situation;
 mod speed;
 mod streamed;
+mod unroll;
 mod up;
 mod wait;
 mod workloads;

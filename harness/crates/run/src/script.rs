@@ -9,6 +9,7 @@ use plimsoll_nemesis::schedule::{LongFaults, RandomScenario, RandomSettings, Scr
 use plimsoll_spec::options::{Acks, Key, TIME_LIMIT_FACTOR};
 
 use crate::context::Run;
+use crate::unroll::unroll;
 
 const STREAM_FAULTS: u64 = 0x6661_756c_7473;
 const MIN_ACKS_MAX: f64 = 250.0;
@@ -17,13 +18,17 @@ const MIN_ACKS_MAX: f64 = 250.0;
 pub fn script(run: Run<'_>) -> Script {
     let description = &run.cluster.system.description;
     Script {
-        source: step_source(run),
+        source: match step_source(run) {
+            StepSource::Listed(steps) if run.options.names_application() => {
+                StepSource::Listed(unroll(run, steps))
+            }
+            source => source,
+        },
         // A step's duration refers to the configured timers, without an allowance for controller failover.
         timers: run.options.timers(0),
         client_delay_ms: run.options.client_delay_ms(description),
         metadata_age_ms: run.options.client_behavior(description).metadata_age_ms,
         start_limit_ms: description.start_limit.ms,
-        dependencies: run.cluster.dependencies.len(),
     }
 }
 

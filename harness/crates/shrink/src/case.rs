@@ -227,6 +227,7 @@ fn injections(steps: &mut [Step]) -> Vec<Injection<'_>> {
             Action::Inject { fault, lasts, .. } => all.push(Injection { fault, lasts }),
             Action::ForEach(_, body)
             | Action::ForEachDependency(body)
+            | Action::ForEachTopic(body)
             | Action::Meanwhile(body) => {
                 all.extend(injections(body));
             }

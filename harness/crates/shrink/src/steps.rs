@@ -230,9 +230,9 @@ fn involves_fault(step: &Step) -> bool {
                 | Condition::NotLeader(_)
                 | Condition::Application(ApplicationState::Rebalancing)
         ),
-        Action::ForEach(_, steps) | Action::ForEachDependency(steps) => {
-            steps.iter().any(involves_fault)
-        }
+        Action::ForEach(_, steps)
+        | Action::ForEachDependency(steps)
+        | Action::ForEachTopic(steps) => steps.iter().any(involves_fault),
         _ => starts_fault(step),
     }
 }

@@ -95,6 +95,7 @@ impl Capabilities {
             Action::Heal(Some(name)) => !dropped.contains(name),
             Action::ForEach(_, body)
             | Action::ForEachDependency(body)
+            | Action::ForEachTopic(body)
             | Action::Meanwhile(body) => {
                 self.drop_refused_optional(body, dropped);
                 true

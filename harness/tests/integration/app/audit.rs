@@ -150,30 +150,102 @@ fn a_sink_must_be_emptied_between_the_runs() {
     );
 }
 
-#[test]
-#[ignore = "nightly: requires Python and the package registries"]
-fn nightly_a_sample_of_the_benchmarks_services_gets_its_correct_results() {
+/// Audits the services of the benchmark whose names match `only`, with these further `options`. Fails
+/// unless each gets its correct result, and returns the table of results.
+#[track_caller]
+fn benchmark(only: &str, options: &[&str]) -> String {
     let sandbox = Sandbox::new();
     let output = Command::new(fixture_path("../../benchmarks/applications/run.py"))
         .args([
-            PLIMSOLL,
-            "--seeds",
-            "1",
-            "--jobs",
-            "3",
-            "--only",
-            "^(delivery_errors|offset_reset|poison|join) ",
+            PLIMSOLL, "--seeds", "1", "--jobs", "3", "--only", only, "--",
         ])
+        .args(options)
         // Otherwise the results are appended to a file of the repository.
         .env("PLIMSOLL_BENCH_DATA", sandbox.path())
         .current_dir(sandbox.path())
         .output()
         .unwrap();
-    assert!(
-        output.status.success(),
-        "{}",
-        String::from_utf8_lossy(&output.stdout)
+    assert!(output.status.success(), "{}", printed(&output));
+    printed(&output)
+}
+
+#[test]
+#[ignore = "nightly: requires Python and the package registries"]
+fn nightly_a_sample_of_the_benchmarks_services_gets_its_correct_results() {
+    benchmark("^(delivery_errors|offset_reset|poison|join) ", &[]);
+}
+
+#[test]
+#[ignore = "nightly: requires Go and the package registries"]
+fn nightly_an_error_status_of_a_dependency_must_not_skip_an_input() {
+    benchmark("^relay ", &["--incident", "dependency-errors"]);
+}
+
+#[test]
+#[ignore = "nightly: requires Python and the package registries"]
+fn nightly_a_start_without_the_registry_must_not_skip_an_input() {
+    benchmark(
+        "^cached_schema ",
+        &["--incident", "dependency-down-at-start"],
     );
+}
+
+#[test]
+#[ignore = "nightly: requires Python and the package registries"]
+fn nightly_a_commit_must_wait_for_retries_and_dead_letters() {
+    benchmark(
+        "^billing ",
+        &["--incident", "rejected-output,post-commit-crash"],
+    );
+}
+
+#[test]
+#[ignore = "nightly: requires Python and the package registries"]
+fn nightly_celery_loses_prefetched_tasks_in_a_crash() {
+    let table = benchmark("^celery ", &["--incident", "post-commit-crash"]);
+    assert!(table.contains("failed post-commit-crash"), "{table}");
+}
+
+#[test]
+#[ignore = "nightly: requires confluent-kafka"]
+fn nightly_an_audit_without_comparable_outputs_runs_no_incident() {
+    let sandbox = Sandbox::new();
+    let script = fixture_path("apps/opaque.py");
+    let app = format!(
+        "{:?} {script:?} scramble",
+        require_python("confluent_kafka")
+    );
+    let line = "audit --nodes 1 --replication-factor 1 --format json";
+    let audit = verdict(sandbox.command(line).args(["--app", &app]), 2);
+    let incidents = audit["incidents"].as_array().unwrap();
+    assert!(
+        incidents.iter().all(|incident| incident["runs"] == 0),
+        "{audit}"
+    );
+    let reason = incidents[0]["reason"].as_str().unwrap();
+    assert!(reason.contains("--output-id"), "{reason}");
+}
+
+#[test]
+#[ignore = "nightly: requires confluent-kafka"]
+fn nightly_an_audit_stops_if_every_input_is_rejected() {
+    let script = fixture_path("apps/opaque.py");
+    let app = format!(
+        "{:?} {script:?} validate",
+        require_python("confluent_kafka")
+    );
+    let sandbox = Sandbox::new();
+    let mut audit = sandbox.command("audit --nodes 1 --replication-factor 1");
+    let output = audit.args(["--app", &app]).output().unwrap();
+    assert_exit_code(&output, 3);
+    let message = Vec::from_iter(printed(&output).split_whitespace()).join(" ");
+    for part in [
+        "seems to reject every input",
+        "--record-template",
+        "not a UUID",
+    ] {
+        assert!(message.contains(part), "{message}");
+    }
 }
 
 #[test]

@@ -1,12 +1,14 @@
 //! Faults that act on single Kafka requests. A proxy between clients and brokers injects them.
 
 mod api;
+mod topics;
 
 use std::num::NonZeroU32;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::api::{Api, ApiErrors, ErrorCode};
+pub use self::topics::TopicChoice;
 use super::UNTIL_HEALED_MS;
 use super::strength::Percent;
 use super::table::RequestAction;
@@ -48,6 +50,9 @@ pub struct RequestFault {
     /// The numbers of the partitions to reject, in any topic. If empty, the whole request is rejected.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub partitions: Vec<i32>,
+    /// The topics of a Produce request to reject.
+    #[serde(default, skip_serializing_if = "TopicChoice::is_any")]
+    pub topics: TopicChoice,
     /// The successful responses to the same client, in order, that release a held request. `None`
     /// means the response to its retry.
     pub release_after: Option<Vec<Api>>,
@@ -72,6 +77,7 @@ impl RequestFault {
             chance: None,
             error: None,
             partitions: Vec::new(),
+            topics: TopicChoice::Any,
             release_after: None,
             delay_ms: None,
             timeout_ms: DEFAULT_TIMEOUT_MS,
@@ -177,9 +183,20 @@ impl RequestFault {
         if self.committed.is_some() && self.apis != [Api::EndTxn] {
             return Err("`committed` requires api = \"EndTxn\"".to_owned());
         }
+        if !self.topics.is_any() && !self.rejects_only_writes() {
+            return Err(
+                "`topic` and `new-topic` apply only to a reject-request fault on Produce"
+                    .to_owned(),
+            );
+        }
         let mut apis = self.selected_apis().into_iter();
         apis.find(|api| self.injects_error() && self.error_for(*api).is_none())
             .map_or(Ok(()), |api| Err(self.impossible_error(api)))
+    }
+
+    /// Returns whether the fault rejects Produce requests and no others, so that it can select a topic.
+    pub fn rejects_only_writes(&self) -> bool {
+        self.action == RequestAction::RejectRequest && self.selected_apis() == [Api::Produce]
     }
 
     fn injects_error(&self) -> bool {

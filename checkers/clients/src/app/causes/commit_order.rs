@@ -14,6 +14,10 @@ pub(super) fn refine(context: &Context<'_>, input: &Input<'_>, kind: CauseKind) 
     let Some(commit) = context.requests.commit_past(input) else {
         return kind;
     };
+    // Outputs that overtake a retry or a dead letter need no second worker.
+    if !context.requests.failed_handovers(input.id).is_empty() {
+        return kind;
+    }
     let kind = match kind {
         CauseKind::CommittedBeforeWork | CauseKind::CommittedBeforeAck => kind,
         // The process died while its call to the dependency was hanging. Its other workers had finished later

@@ -12,8 +12,11 @@ use crate::affected::{Affected, InputViolation};
 use crate::app::early_commits::EarlyCommits;
 use crate::app::misplaced_commit;
 use crate::input_requests::{InputRequests, fetched_ids};
-use crate::time::Period;
+use crate::time::{MILLISECOND_NS, Period};
 use crate::{Facts, Input};
+
+/// How long the harness may take to notice that a fault on a dependency has hit its first request.
+const FIRST_HIT_NS: u64 = 250 * MILLISECOND_NS;
 
 pub(super) struct Context<'f> {
     pub facts: &'f Facts<'f>,
@@ -224,7 +227,9 @@ impl<'f> Context<'f> {
 
     /// Returns a fault on a dependency that was active in `period`.
     pub fn dependency_fault(&self, period: Period) -> Option<&FaultWindow> {
-        self.faults(period)
+        // A fault is recorded only after it has hit a request, so its first effect can come before that.
+        let end_ns = period.end().saturating_add(FIRST_HIT_NS);
+        self.faults(*period.start()..=end_ns)
             .find(|fault| self.facts.hits_dependency(fault))
     }
 
@@ -239,12 +244,37 @@ impl<'f> Context<'f> {
         });
         let start_ns = self.requests.sender(fetch).start.time_ns;
         let period = previous.map_or(start_ns, |request| request.ended_ns)..=done_ns;
+        let has_joined = self
+            .requests
+            .all
+            .first_join(fetch.process, &period)
+            .is_some();
         self.facts.timeline.group.has_changed_in(&period)
-            || self
-                .requests
-                .all
-                .first_join(fetch.process, &period)
-                .is_some()
+            || (has_joined && !self.is_join_of_other_group(fetch.process, &period))
+    }
+
+    /// Returns whether `process` also consumes other topics, and committed its inputs with one generation
+    /// before and after `period`. The request log does not name the group of a JoinGroup request.
+    fn is_join_of_other_group(&self, process: InstanceProcessId, period: &Period) -> bool {
+        let all = self.requests.all;
+        let is_input = |partition: &str| self.facts.info.is_input(partition);
+        let generation = |request: &SentRequest| {
+            let (partition, _) = request.commit()?;
+            if request.process != process || !is_input(partition) {
+                return None;
+            }
+            request.sent_generation()
+        };
+        let before = all
+            .sent_before(*period.start())
+            .iter()
+            .rev()
+            .find_map(generation);
+        let after = all.sent_since(*period.end()).iter().find_map(generation);
+        let mut fetched = all
+            .of_process(process)
+            .filter_map(|request| request.fetched());
+        before.is_some() && before == after && fetched.any(|partition| !is_input(partition))
     }
 }
 

@@ -97,6 +97,11 @@ pub(super) fn without_ids(context: &Context<'_>, is_sum: bool) -> Option<InputCa
                         .is_some_and(|time_ns| time_ns <= commit_ns)
             };
             has_unacknowledged |= !before_commit.iter().any(is_done);
+        } else if !is_sum && has_outlived_dependency_fault(context, fetch, commit_ns) {
+            return Some(InputCause {
+                id: Some(input.id),
+                kind: CauseKind::DroppedInDependencyFault,
+            });
         } else if later.iter().all(|send| send.outcome() == Outcome::Fail) {
             // This input is certainly among the lost ones, so its life can be the evidence.
             return Some(InputCause {
@@ -117,6 +122,17 @@ pub(super) fn without_ids(context: &Context<'_>, is_sum: bool) -> Option<InputCa
         return None;
     };
     Some(InputCause { id: None, kind })
+}
+
+/// Returns whether a dependency failed between `fetch` and `commit_ns`, and the process outlived that fault,
+/// so that no crash explains the loss.
+fn has_outlived_dependency_fault(
+    context: &Context<'_>,
+    fetch: &SentRequest,
+    commit_ns: u64,
+) -> bool {
+    let fault = context.dependency_fault(fetch.ended_ns..=commit_ns);
+    fault.is_some_and(|fault| context.requests.sender(fetch).end_ns() > fault.end_ns())
 }
 
 /// Returns whether `send` got an error that no library retries, and its process then committed without

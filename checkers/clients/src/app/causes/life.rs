@@ -27,7 +27,8 @@ pub(super) fn of(
     let input = context.facts.input(id)?;
     let requests = context.requests;
     let fetches = requests.fetches(id);
-    let sends = requests.sends(id);
+    let mut sends = requests.sends(id);
+    sends.extend(requests.failed_handovers(id));
     let commit = match affected {
         Affected::CommitOneShort(_) => requests.commit_at(input),
         _ => requests.commit_past(input),

@@ -18,7 +18,7 @@ pub(super) struct Holder<'f> {
     pub fetch: &'f SentRequest,
     /// When it committed the input.
     pub commit_ns: Option<u64>,
-    /// Its attempts to send an output.
+    /// Its attempts to send an output, or else to hand the input to another topic.
     pub sends: Vec<&'f SentRequest>,
 }
 
@@ -85,7 +85,9 @@ fn after_acknowledgment(context: &Context<'_>, input: &Input<'_>) -> Option<Caus
         let is_plain = commit.api == Api::OffsetCommit;
         return is_plain.then_some(CauseKind::CommittedOutsideTransaction);
     }
-    Some(if acks.iter().all(|ack| *ack >= 0) {
+    Some(if context.requests.has_reused_sequence(input.id) {
+        CauseKind::ReusedSequence
+    } else if acks.iter().all(|ack| *ack >= 0) {
         CauseKind::WeakAcks
     } else {
         CauseKind::LostByCluster
@@ -151,6 +153,7 @@ pub(super) fn holder<'f>(context: &Context<'f>, input: &Input<'_>) -> Option<Hol
         None => fetches.next_back()?,
     };
     let mut sends = requests.sends(input.id);
+    sends.extend(requests.failed_handovers(input.id));
     sends.retain(|send| send.process == fetch.process);
     Some(Holder {
         process: fetch.process,

@@ -19,6 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::cause::{CauseKind, CauseSummary};
 use plimsoll_checkers_core::finding::Recommendation;
+use plimsoll_checkers_core::history::events::topic_of;
 
 use self::context::Context;
 use super::early_commits::EarlyCommits;
@@ -59,8 +60,13 @@ pub(super) fn add_causes(
                 Affected::LostWithoutIds { count, .. } => count,
                 _ => u64::from(id.is_some()),
             };
+            let topics = match requests.zip(id) {
+                Some((requests, id)) => failed_topics(requests, id),
+                None => BTreeSet::new(),
+            };
             if let Some(summary) = summaries.iter_mut().find(is_same) {
                 summary.inputs += inputs;
+                summary.topics.extend(topics);
                 continue;
             }
             let life = match (&context, id) {
@@ -71,7 +77,7 @@ pub(super) fn add_causes(
                 kind,
                 anomaly: violation.anomaly,
                 inputs,
-                topics: BTreeSet::new(),
+                topics,
                 message: violation.message.clone(),
                 life,
                 practices,
@@ -87,6 +93,13 @@ pub(super) fn add_causes(
     }
     summaries.sort_by_key(|summary| (summary.kind.is_unknown(), Reverse(summary.inputs)));
     verdict.input_causes = summaries;
+}
+
+/// Returns the other topics to which the application failed to hand the input `id`.
+fn failed_topics(requests: &InputRequests<'_>, id: i64) -> BTreeSet<String> {
+    let sends = requests.failed_handovers(id).iter();
+    let partitions = sends.filter_map(|send| send.produced());
+    partitions.map(topic_of).map(str::to_owned).collect()
 }
 
 fn most_common_known(kinds: impl Iterator<Item = CauseKind>) -> Option<CauseKind> {

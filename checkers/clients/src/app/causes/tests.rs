@@ -1,7 +1,7 @@
 //! Each rule with requests that meet it. Those of a rule's neighbors are those that must not.
 
 use plimsoll_checkers_core::cause::CauseKind::{self, *};
-use plimsoll_checkers_core::cause::Step;
+use plimsoll_checkers_core::cause::{Component, Step};
 use plimsoll_checkers_core::history::pipeline::{
     Consuming, Diverted, Drain, InstanceLog, Malformed, Offsets, PartitionRead, Restart, SideRole,
 };
@@ -72,11 +72,67 @@ fn each_way_to_lose_an_input_has_its_cause() {
         ("fetch 2; reset 1; commit 2", DroppedWhileOutputStalled),
         ("fetch 2; send-weak 2; commit 2", WeakAcks),
         ("fetch 2; send 2; commit 2", LostByCluster),
+        (
+            "fetch 2; idempotent-unanswered 2; idempotent 2; commit 2",
+            LostByCluster,
+        ),
+        (
+            "fetch 2; forward-rejected 2; commit 2",
+            IgnoredDeliveryError,
+        ),
+        (
+            "fetch 2; join; forward-rejected 2; commit 2",
+            IgnoredDeliveryError,
+        ),
+        (
+            "fetch 2; forward-reset 2; commit 2; kill; start",
+            CommittedBeforeAck,
+        ),
+        ("fetch 2; commit 2; outage", DroppedInDependencyFault),
     ] {
         let mut run = run("at-least-once", "fetch 1; send 1; commit 1");
         run.play(script).play("fetch 3 4; send 3 4; commit 4");
         assert_eq!(causes(&mut run, &[1, 3, 4]), [expected], "{script}");
     }
+}
+
+#[test]
+fn a_join_that_leaves_the_generation_unchanged_is_that_of_another_group() {
+    for (generation, expected) in [(1, Dropped), (2, DroppedInRebalance)] {
+        let mut run = run(
+            "at-least-once",
+            "fetch 1; send 1; commit-in 1 1; fetch 1; fetch-forwarded",
+        );
+        run.play(&format!("fetch 2; join; commit-in {generation} 2"));
+        run.play("fetch 3 4; send 3 4; commit 4");
+        assert_eq!(causes(&mut run, &[1, 3, 4]), [expected]);
+    }
+}
+
+#[test]
+fn a_rejected_dead_letter_is_in_the_evidence_with_its_topic() {
+    let script = "fetch 1 4; send 1 3 4; forward-rejected 2; commit 4";
+    let verdict = run("at-least-once", script)
+        .finish(&INPUTS, &[1, 3, 4])
+        .check();
+    let cause = &verdict.input_causes[0];
+    assert_eq!(Vec::from_iter(&cause.topics), ["stage"]);
+    let events = &cause.life.as_ref().unwrap().events;
+    let sent = Step::Sent(2, "stage-0".to_owned());
+    assert!(events.iter().any(|event| event.step == sent), "{events:?}");
+}
+
+#[test]
+fn an_acknowledged_output_with_a_reused_sequence_number_was_lost_by_the_library() {
+    let script = "fetch 1 4; idempotent-unanswered 1; idempotent-reused 2; send 3 4; commit 4";
+    let verdict = run("at-least-once", script)
+        .finish(&INPUTS, &[1, 3, 4])
+        .check();
+    let cause = &verdict.findings[0].cause;
+    assert_eq!(
+        (cause.kind, cause.component),
+        (ReusedSequence, Component::Client)
+    );
 }
 
 #[test]

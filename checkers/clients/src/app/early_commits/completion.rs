@@ -50,6 +50,7 @@ fn reflects_every_input(control_runs: &ControlRuns) -> bool {
 }
 
 /// When the outputs of one input were complete. A time is `u64::MAX` if they never were.
+#[derive(Clone, Copy)]
 pub(super) struct Completion {
     /// When all of them may have reached a broker.
     pub forwarded_ns: u64,
@@ -73,6 +74,34 @@ impl Completion {
         match matching {
             Matching::ById => Self::by_id(facts, requests, input.id, commit),
             Matching::ByTime => Some(Self::by_time(requests, fetch)),
+        }
+    }
+
+    /// Returns when the input `id` was in another topic, or `None` if no request shows a handover.
+    pub fn of_handover(requests: &InputRequests<'_>, id: i64) -> Option<Self> {
+        let sends = requests.handovers(id);
+        if sends.is_empty() {
+            return None;
+        }
+        let first_ns = |time_ns: fn(&SentRequest) -> Option<u64>| {
+            sends
+                .iter()
+                .copied()
+                .filter_map(time_ns)
+                .min()
+                .unwrap_or(u64::MAX)
+        };
+        Some(Self {
+            forwarded_ns: first_ns(forwarded_ns),
+            trusted_ns: first_ns(trusted_ns),
+        })
+    }
+
+    /// Returns when either this or the `other` way to finish an input was complete.
+    pub fn or(self, other: Self) -> Self {
+        Self {
+            forwarded_ns: self.forwarded_ns.min(other.forwarded_ns),
+            trusted_ns: self.trusted_ns.min(other.trusted_ns),
         }
     }
 

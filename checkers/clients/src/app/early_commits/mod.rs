@@ -7,7 +7,7 @@
 //! These rules keep a commit from being called early by mistake:
 //!
 //! - An input that the application has handed to a topic that it reads itself, such as a retry topic, needs
-//!   no output before its commit.
+//!   no output before its commit. Neither does a dead letter. The commit must wait for that write instead.
 //! - The offsets in a transaction count from the moment at which it is committed.
 //! - For an idempotent producer, the acknowledgment of a later batch in the same partition counts too,
 //!   because a broker accepts batches only in sequence.
@@ -64,19 +64,29 @@ impl EarlyCommits {
                 continue;
             };
             found.all.insert(commit.id);
-            let Some(completion) = Completion::of(facts, requests, matching, input, commit) else {
+            let precedes =
+                |completion: &Completion| effective_ns(requests, commit) < completion.trusted_ns;
+            let crash_before = |completion: &Completion| {
+                let is_hit = precedes(completion)
+                    && is_cut_short(requests, commit.process, input, completion);
+                is_hit.then_some(commit.process)
+            };
+            let mut completion = Completion::of(facts, requests, matching, input, commit);
+            if is_handed_over(facts, requests, input.id) {
+                found
+                    .crashed_after_handover
+                    .extend(completion.as_ref().and_then(crash_before));
+                let handover = Completion::of_handover(requests, input.id);
+                completion = handover
+                    .map(|handover| completion.map_or(handover, |outputs| outputs.or(handover)));
+            }
+            let Some(completion) = completion else {
                 continue;
             };
-            let is_early = effective_ns(requests, commit) < completion.trusted_ns;
-            let is_hit = is_early && is_cut_short(requests, commit.process, input, &completion);
-            let crash = is_hit.then_some(commit.process);
-            if is_handed_over(facts, requests, input.id) {
-                found.crashed_after_handover.extend(crash);
-                continue;
-            }
+            let is_early = precedes(&completion);
             is_newest_early.insert((commit.id, input.partition), is_early);
             found.early.extend(is_early.then_some(commit.id));
-            found.crashed.extend(crash);
+            found.crashed.extend(crash_before(&completion));
         }
         found.has_unfinished_newest = is_newest_early.values().any(|is_early| *is_early);
         found

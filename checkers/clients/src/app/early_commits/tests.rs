@@ -24,6 +24,8 @@ fn a_commit_is_early_if_it_passes_an_input_without_an_acknowledged_output() {
         ("send 3; send 1; commit 1; send 2; commit 3", 0),
         ("send 1 2 3; commit 3; send 2", 0),
         ("send 1 3; forward 2; commit 3; fetch-forwarded; send 2", 0),
+        ("send 1 3; commit 3; forward 2; fetch-forwarded; send 2", 1),
+        ("send 1 2 3; commit 3; forward 2; fetch-forwarded", 0),
         ("commit 3; send 1 2 3", 1),
         ("commit 1; send 1; commit 2; send 2 3; commit 3", 2),
         ("send 1 3; commit 3; send 2; commit 2", 1),

@@ -13,6 +13,8 @@ use crate::table::table;
 const COMMIT_LAST: &str = "Commit an input's offset only after its output has been delivered: flush the producer, check every send, and then commit. Automatic commits do not wait for that, so if they are on, set enable.auto.commit=false.";
 /// The fix of a transaction that Kafka cannot tell from that of the partition's current owner.
 const FENCE_TRANSACTIONS: &str = "Pass the consumer's current group metadata with the offsets of each transaction, so that Kafka refuses those of an instance that has lost its partitions. Get it from the consumer every time, and abort the transaction if the offsets are refused.";
+/// The fix of both ways to commit too early, if the outputs are in a sink.
+const COMMIT_STORED_INPUTS: &str = "Commit each partition only up to its oldest input whose work is not finished. A commit without explicit offsets covers all that was polled, including inputs that are prefetched or with a worker. So do automatic commits, so if they are on, set enable.auto.commit=false.";
 /// The fix of both ways to commit too early, if all commits are in transactions.
 const TRANSACT_FINISHED_INPUTS: &str = "Give a transaction only the offsets of inputs whose outputs are in it. The position of the consumer can be ahead of those.";
 
@@ -28,7 +30,10 @@ table! {
         /// A producer's reports.
         ProducerReports {
             /// The producer gave a record the producer id, epoch and sequence number of another record that is in the log. The broker took it for a retry and did not append it.
-            ReusedSequence.specific();
+            ReusedSequence
+                .specific()
+                .title("the client library loses outputs that it reports as sent")
+                .fix("The application waited for the send, and the broker acknowledged it. But the library had reused the sequence number of an earlier batch, so the broker discarded it as a duplicate. Update the library or report the bug. Until then, create a new producer after a failed send, or turn idempotence off.");
             /// The client reported success for a record that was in none of its Produce requests.
             NeverSent;
             /// The client reported success for a record, although no Produce response to it did.
@@ -157,6 +162,7 @@ table! {
                 .fix(COMMIT_LAST)
                 .other_fixes(&[
                     (Practice::CommitsOnlyInTransactions, TRANSACT_FINISHED_INPUTS),
+                    (Practice::Sink, COMMIT_STORED_INPUTS),
                 ])
                 // The requests look alike whether an output is not yet computed, is in the producer's buffer, or
                 // is held by a slow worker. An application that commits early also does so when it stops, and
@@ -314,6 +320,7 @@ table! {
                 .fix(COMMIT_LAST)
                 .other_fixes(&[
                     (Practice::CommitsOnlyInTransactions, TRANSACT_FINISHED_INPUTS),
+                    (Practice::Sink, COMMIT_STORED_INPUTS),
                 ])
                 // The requests cannot always tell this from `CommittedBeforeWork`, so it has the same symptoms.
                 .also_shows_as(&[Self::CommittedBeforeWork, Self::CommittedOutOfOrder, Self::CommittedAtShutdown, Self::IgnoredDeliveryError]);
@@ -366,7 +373,7 @@ table! {
             /// An instance sent nothing for an input that it held while a dependency had a fault.
             DroppedInDependencyFault
                 .title("inputs are dropped while a dependency fails")
-                .fix("Retry the call until it succeeds, or send the input to a dead-letter topic. Many frameworks skip a record after a few attempts.")
+                .fix("Retry the call until it succeeds, or send the input to a dead-letter topic. Many frameworks skip a record after a few attempts, and many HTTP clients return a status of 429 or 5xx without an error.")
                 .other_fixes(&[
                     (Practice::DeadLetters, "Retry the call until it succeeds. The application sets other inputs aside in a topic, so check why this error does not reach that handler."),
                 ]);

@@ -19,6 +19,7 @@ fn requests_for(practice: Practice) -> &'static [&'static str] {
         Practice::FencedTransactions => &["group metadata"],
         Practice::CommitsOnlyInTransactions => &["enable.auto.commit"],
         Practice::DeadLetters => &["to a dead-letter topic"],
+        Practice::Sink => &["flush the producer"],
     }
 }
 

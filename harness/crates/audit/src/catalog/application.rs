@@ -1,7 +1,10 @@
 //! The incidents that an audit aims at an application. Each is a scenario for one class of bug.
 
-use plimsoll_checkers::history::pipeline::{ControlRuns, Shape};
-use plimsoll_engine::usage::not_applicable;
+use std::collections::BTreeSet;
+
+use plimsoll_checkers::Reason;
+use plimsoll_checkers::history::pipeline::{ControlRuns, DependencyUse, Shape, Usage};
+use plimsoll_engine::usage::{not_applicable, unsupported};
 use plimsoll_run::{APP_RATE_MAX, pace, read_control_runs};
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 
@@ -34,7 +37,14 @@ enum Needs {
     /// An output topic, a producer that waits for responses, and outputs that must keep their
     /// order.
     OrderedResponses,
+    /// Any topic that the application writes with a producer that waits for responses.
+    WrittenTopic,
+    /// A dependency that the application keeps using.
     Dependency,
+    /// One of those that speaks HTTP.
+    HttpDependency,
+    /// A dependency that it uses only at its start. `dependency-down` covers the start for the others.
+    StartDependency,
     /// The replication of what the application writes.
     Replicas,
 }
@@ -50,7 +60,7 @@ const fn incident(name: &'static str, needs: Needs) -> Incident {
 }
 
 /// In execution order. The longest come early, so that they do not run alone at the end.
-pub(crate) const CATALOG: [Incident; 24] = [
+pub(crate) const CATALOG: [Incident; 26] = [
     incident("post-commit-crash", Needs::Commits),
     incident("post-output-crash", Needs::OwnProgress),
     incident("post-fetch-crash", Needs::OwnOffsets),
@@ -58,7 +68,7 @@ pub(crate) const CATALOG: [Incident; 24] = [
     incident("output-outage", Needs::OutputTopic),
     incident("full-backlog", Needs::CommittingMembers),
     incident(LONG_OUTAGE, Needs::OutputTopic),
-    incident("rejected-output", Needs::Responses),
+    incident("rejected-output", Needs::WrittenTopic),
     incident("idle-rejection", Needs::Responses),
     incident("pre-commit-crash", Needs::Commits),
     incident("shutdown", Needs::Nothing),
@@ -70,6 +80,8 @@ pub(crate) const CATALOG: [Incident; 24] = [
     incident("flaky-output", Needs::OutputTopic),
     incident("retried-output", Needs::OrderedResponses),
     incident("dependency-down", Needs::Dependency),
+    incident("dependency-down-at-start", Needs::StartDependency),
+    incident("dependency-errors", Needs::HttpDependency),
     incident("dependency-hangs", Needs::Dependency),
     incident("dependency-drops", Needs::Dependency),
     incident("failover", Needs::Replicas),
@@ -101,26 +113,35 @@ impl Incident {
         let is_consumed = options.input_choice().properties().is_consumed;
         let is_in_cluster = options.output_choice().properties().is_in_cluster;
         match self.needs {
-            Needs::Nothing | Needs::Replicas => true,
+            Needs::Nothing | Needs::Replicas | Needs::WrittenTopic => true,
             Needs::OwnOffsets => is_consumed && !is_in_cluster,
             Needs::Commits | Needs::Members | Needs::CommittingMembers | Needs::State => {
                 is_consumed
             }
             Needs::OwnProgress | Needs::OutputTopic | Needs::Responses => is_in_cluster,
             Needs::OrderedResponses => is_in_cluster && options.ordered,
-            Needs::Dependency => options.may_have_dependencies(),
+            Needs::Dependency | Needs::HttpDependency | Needs::StartDependency => {
+                options.may_have_dependencies()
+            }
         }
     }
 
     /// Adapts the options of the incident's `test` to the application's control runs.
     ///
     /// # Errors
-    /// [`NotApplicable`](plimsoll_engine::usage::NotApplicable) if the incident does not apply.
+    /// [`NotApplicable`](plimsoll_engine::usage::NotApplicable) if the incident does not apply, and
+    /// [`Unsupported`](plimsoll_engine::usage::Unsupported) if its result could only be inconclusive.
     pub(crate) fn adapt(&self, mut test: Overrides) -> anyhow::Result<Overrides> {
         let options = test.options();
         let control_runs = read_control_runs(&options)?;
         if let Some(reason) = self.inapplicability(&options, control_runs.as_ref()) {
             return Err(not_applicable(reason));
+        }
+        if let Some(reason) = control_runs
+            .as_ref()
+            .and_then(|runs| why_inconclusive(&options, runs))
+        {
+            return Err(unsupported(reason));
         }
         if !test.contains(Key::Rate) && self.name != LONG_OUTAGE {
             let rate = control_runs.map_or(APP_RATE_MAX, |control_runs| pace(&control_runs, None));
@@ -149,7 +170,11 @@ impl Incident {
         let has_members = has(|runs| runs.has_members);
         let has_state = has(|runs| runs.has_members && runs.writes_other_topics);
         let awaits_responses = has(|runs| !runs.ignores_responses);
+        let writes_topics = control_runs.is_some_and(|runs| !runs.written_topics.is_empty());
+        let has_output_topic = options.output_choice().properties().is_in_cluster;
         Some(match self.needs {
+            Needs::WrittenTopic if writes_topics => return None,
+            Needs::WrittenTopic if !has_output_topic => "the output is not a topic",
             Needs::Commits | Needs::CommittingMembers if !may_commit => {
                 "the application does not commit its offsets"
             }
@@ -168,18 +193,159 @@ impl Incident {
             Needs::OutputTopic | Needs::Responses | Needs::OrderedResponses if !is_relevant => {
                 "the output is not a topic"
             }
-            Needs::Responses | Needs::OrderedResponses if !awaits_responses => {
+            Needs::Responses | Needs::OrderedResponses | Needs::WrittenTopic
+                if !awaits_responses =>
+            {
                 "the application produces with acks=0, so no error can reach it"
             }
-            Needs::Dependency if !is_relevant => "it requires --app-forward or --app-service",
+            Needs::Dependency | Needs::HttpDependency | Needs::StartDependency => {
+                if !is_relevant {
+                    return Some("it requires --app-forward or --app-service");
+                }
+                return self
+                    .missing_dependency(control_runs.map_or(&[], |runs| &runs.dependencies));
+            }
             _ => return None,
         })
     }
+
+    /// Says why none of the `dependencies` is one that the incident needs. They are empty if their use is unknown.
+    fn missing_dependency(&self, dependencies: &[DependencyUse]) -> Option<&'static str> {
+        if dependencies.is_empty() {
+            return (self.needs != Needs::Dependency)
+                .then_some("it requires control runs that show how the dependencies are used");
+        }
+        let used = |usage: Usage| {
+            dependencies
+                .iter()
+                .filter(move |known| known.usage == usage)
+        };
+        if self.needs == Needs::StartDependency {
+            return (used(Usage::AtStart).count() == 0).then_some(
+                "no dependency is used only at the start, so dependency-down takes its place",
+            );
+        }
+        if used(Usage::Steady).count() == 0 {
+            return Some("the application uses no dependency once it has started");
+        }
+        let lacks_http =
+            self.needs == Needs::HttpDependency && !used(Usage::Steady).any(|known| known.is_http);
+        lacks_http.then_some("no dependency that it keeps using speaks HTTP/1 without TLS")
+    }
+}
+
+/// Says what the audit needs, if the `control_runs` show that no incident could pass or find a loss.
+fn why_inconclusive(options: &Options, control_runs: &ControlRuns) -> Option<String> {
+    if options.ordered && control_runs.shape.is_compared_as_whole() {
+        return Some(format!(
+            "{}; add --output-id, or remove --ordered",
+            Reason::OrderWithoutIds
+        ));
+    }
+    let Shape::Unreliable(reason) = &control_runs.shape else {
+        return None;
+    };
+    // An incident can still explain a stall, or break the user's invariant.
+    if control_runs.is_unfinished || options.check_command.is_some() {
+        return None;
+    }
+    let unknown = format!("the control runs do not show which outputs to expect, because {reason}");
+    if !control_runs.has_ids {
+        return Some(unknown);
+    }
+    // A run in which every input has an output passes whatever the shape.
+    let ids = control_runs.outputs.iter().filter_map(|output| output.id);
+    let finished = BTreeSet::from_iter(ids).len() as u64 + control_runs.diverted;
+    let inputs = control_runs.inputs - control_runs.first_id + 1;
+    let lacks_outputs = finished < inputs.unsigned_abs() / control_runs.join.size() as u64;
+    lacks_outputs.then(|| {
+        format!("{unknown}; if every input must have one output, add --set outputs-per-input=1")
+    })
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value, json};
+
     use super::*;
+
+    fn options(line: &str) -> Options {
+        line.parse::<Overrides>().unwrap().options()
+    }
+
+    fn applies(name: &str, line: &str, control_runs: Value) -> bool {
+        let control_runs = serde_json::from_value(control_runs).unwrap();
+        let incident = find(name).unwrap();
+        incident
+            .inapplicability(&options(line), Some(&control_runs))
+            .is_none()
+    }
+
+    #[test]
+    fn a_dependency_gets_the_incidents_that_can_hit_it() {
+        let names = [
+            "dependency-down",
+            "dependency-errors",
+            "dependency-down-at-start",
+        ];
+        for (usage, is_http, expected) in [
+            ("steady", true, [true, true, false]),
+            ("steady", false, [true, false, false]),
+            ("at-start", true, [false, false, true]),
+            ("never", false, [false, false, false]),
+        ] {
+            let runs =
+                json!({"dependencies": [{"name": "api", "usage": usage, "is_http": is_http}]});
+            let found = names.map(|name| applies(name, "app=x app-forward=80", runs.clone()));
+            assert_eq!(found, expected, "{usage} {is_http}");
+        }
+    }
+
+    #[test]
+    fn the_dead_letters_of_an_application_with_a_sink_are_rejected_too() {
+        let line = "app=x output-command=y";
+        assert!(applies(
+            "rejected-output",
+            line,
+            json!({"written_topics": ["dead"]})
+        ));
+        assert!(!applies("rejected-output", line, json!({})));
+    }
+
+    #[test]
+    fn no_incident_runs_if_none_could_conclude() {
+        let shape = json!({"unreliable": "they differ"});
+        let with_ids = |inputs: i64| {
+            let outputs = json!([{"id": 1, "fields": {}}]);
+            json!({"shape": shape, "has_ids": true, "first_id": 1, "inputs": inputs, "outputs": outputs})
+        };
+        for (line, control_runs, need) in [
+            ("app=x", json!({"shape": shape}), Some("they differ")),
+            ("app=x check-command=y", json!({"shape": shape}), None),
+            (
+                "app=x",
+                json!({"shape": shape, "is_unfinished": true}),
+                None,
+            ),
+            ("app=x", with_ids(2), Some("outputs-per-input=1")),
+            ("app=x", with_ids(1), None),
+            (
+                "app=x ordered=true",
+                json!({"shape": "anonymous"}),
+                Some("remove --ordered"),
+            ),
+            ("app=x", json!({"shape": "anonymous"}), None),
+        ] {
+            let runs = serde_json::from_value(control_runs.clone()).unwrap();
+            let reason = why_inconclusive(&options(line), &runs);
+            assert_eq!(reason.is_some(), need.is_some(), "{line} {control_runs}");
+            assert!(
+                reason
+                    .unwrap_or_default()
+                    .ends_with(need.unwrap_or_default())
+            );
+        }
+    }
 
     #[test]
     fn an_incident_for_another_kind_of_output_does_not_claim_that_the_application_commits() {

@@ -1,7 +1,7 @@
 //! What the table of an application's audit means, and what it does not show.
 
 use plimsoll_checkers::cause::CauseKind;
-use plimsoll_checkers::history::pipeline::{ControlRuns, is_streams_topic};
+use plimsoll_checkers::history::pipeline::{ControlRuns, DependencyUse, Usage, is_streams_topic};
 use plimsoll_clusters::INSTANCE_LOG_DIR;
 use plimsoll_console::numbers::counted;
 use plimsoll_console::text::{and_list, text_if};
@@ -16,7 +16,6 @@ const EVICTION: &str = "plimsoll removes a crashed or frozen consumer from its g
 const ONLY_PROGRESS: &str = "tested only that the application gets through a full batch, and did not check its outputs. The whole backlog would have taken too long, or had more inputs than the control runs.";
 const LATE_OUTBOX: &str = "plimsoll cannot see an outbox. If the application has saved the missing inputs and sends them late, as after a lease has expired, they are not lost. To wait for them, set `settle-limit` to six times that delay.";
 const NO_EARLY_COMMITS: &str = "The request log does not show the writes to your sink, so plimsoll cannot count the commits that come before them, or aim a crash at one. A crash shows such a commit only if it loses an input.";
-const ONE_REJECTION: &str = "An incident that rejects one write hits whichever output topic comes next, so the handling of such an error may be untested for the others.";
 const NO_LONG_OUTAGE: &str = "Not tested: an outage so long that the producer gives up, which by default takes up to 300 s. To test that, run --incident long-output-outage, which takes six minutes.";
 const NO_ORDER: &str = "Not tested: the order of the outputs. If those of each key must stay in input order, add --ordered.";
 const NO_MALFORMED_INPUT: &str = "Not tested: an input that the application cannot parse. To test that, run --incident malformed-input.";
@@ -119,6 +118,15 @@ impl Report<'_> {
     }
 }
 
+/// Says what a pass does not show about the dependencies of an application with these `control_runs`.
+pub(super) fn limits_of_dependencies(control_runs: &ControlRuns) -> String {
+    let limits = control_runs
+        .dependencies
+        .iter()
+        .filter_map(limit_of_dependency);
+    Vec::from_iter(limits).join(" ")
+}
+
 /// Says what a pass does not show about the topics of an application with these `control_runs`.
 pub(super) fn limits_of_topics(control_runs: &ControlRuns) -> String {
     let mut sentences = Vec::new();
@@ -136,10 +144,29 @@ pub(super) fn limits_of_topics(control_runs: &ControlRuns) -> String {
             and_list(&read_again)
         ));
     }
-    if !control_runs.other_outputs.is_empty() {
-        sentences.push(ONE_REJECTION.to_owned());
-    }
     sentences.join(" ")
+}
+
+/// Says which failures the audit could not make for `dependency`, if there are any.
+fn limit_of_dependency(dependency: &DependencyUse) -> Option<String> {
+    let name = &dependency.name;
+    if dependency.usage == Usage::Never {
+        return Some(format!(
+            "Not tested: any failure of {name}, which the application did not use without faults."
+        ));
+    }
+    let mut sentences = Vec::new();
+    if !dependency.is_http {
+        sentences.push(format!(
+            "Not tested: error responses from {name}, which plimsoll can make only in HTTP/1 without TLS."
+        ));
+    }
+    if dependency.usage == Usage::AtStart {
+        sentences.push(format!(
+            "Not tested: a hang or a lost response of {name}, which an instance uses only at its start."
+        ));
+    }
+    (!sentences.is_empty()).then(|| sentences.join(" "))
 }
 
 #[cfg(test)]
@@ -149,13 +176,28 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_pass_says_which_failures_of_a_dependency_could_not_be_made() {
+        for (usage, is_http, expected) in [
+            ("steady", true, ""),
+            ("steady", false, "error responses from db:5432"),
+            ("at-start", true, "a hang or a lost response of db:5432"),
+            ("never", false, "any failure of db:5432"),
+        ] {
+            let runs =
+                json!({"dependencies": [{"name": "db:5432", "usage": usage, "is_http": is_http}]});
+            let limits = limits_of_dependencies(&serde_json::from_value(runs).unwrap());
+            assert!(limits.contains(expected), "{limits}");
+            assert_eq!(limits.is_empty(), expected.is_empty(), "{limits}");
+        }
+    }
+
+    #[test]
     fn a_pass_says_which_topics_it_checked_only_in_part() {
         for (control_runs, expected) in [
             (json!({}), ""),
             (json!({"intermediate_topics": ["app-changelog"]}), ""),
             (json!({"intermediate_topics": ["cache"]}), "cache is read"),
             (json!({"silent_topics": ["payments"]}), "join with payments"),
-            (json!({"other_outputs": {"shipments": {}}}), ONE_REJECTION),
         ] {
             let limits = limits_of_topics(&serde_json::from_value(control_runs).unwrap());
             assert!(limits.contains(expected), "{limits}");

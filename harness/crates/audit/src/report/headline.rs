@@ -8,7 +8,7 @@ use plimsoll_report::figures::{DowntimeFigure, Until};
 use plimsoll_report::{Effect, Outcome};
 use plimsoll_workloads::WorkloadChoice;
 
-use super::application_notes::limits_of_topics;
+use super::application_notes::{limits_of_dependencies, limits_of_topics};
 use super::inputs::Report;
 use crate::catalog::ONE_BROKER;
 use crate::manifest::AuditManifest;
@@ -33,6 +33,7 @@ impl Report<'_> {
         if result.valid == Validity::Valid {
             explanation.push(limits_of_pass(self.manifest, result));
             explanation.extend(self.control_runs.map(limits_of_topics));
+            explanation.extend(self.control_runs.map(limits_of_dependencies));
         }
         Headline {
             explanation: join(explanation, " "),

@@ -37,6 +37,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow, ensure};
+use plimsoll_engine::forward::TrafficSource;
 use plimsoll_engine::system::{AttachedNode, InstanceProcess, Layout, NodeSpec};
 use plimsoll_engine::usage::{caused_by, unsupported, usage_error};
 use plimsoll_kafka_client::Security;
@@ -409,6 +410,12 @@ impl ComposeCluster {
             helper: self.helper.clone(),
             kinds: FaultGroup::Dependency.kinds(),
         }))
+    }
+
+    /// Returns a way to ask what has passed the relays of [`Self::dependency_nemesis`].
+    pub(crate) fn dependency_traffic(&self) -> TrafficSource {
+        let helper = self.helper.clone();
+        Arc::new(move || helper.call(Request::Traffic))
     }
 
     /// Writes the end of each container's output to `NODE/broker.log` in `directory`.

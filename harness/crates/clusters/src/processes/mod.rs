@@ -187,6 +187,7 @@ impl Processes {
         );
         self.forwarding = options.app_forward.listen_in(&namespaces)?;
         info.dependencies = options.app_forward.destinations().cloned().collect();
+        info.dependency_traffic = self.forwarding.as_ref().map(Forwarding::traffic);
         let absolute = std::path::absolute(&nodes_dir)?;
         info.layout = info.layout.clone().in_dir(&absolute);
         info.missing_features = MissingFeatureFiles::new(&info.layout);

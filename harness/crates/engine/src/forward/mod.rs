@@ -5,6 +5,7 @@
 //! not affect it, but dependency faults do.
 
 mod faults;
+mod http;
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -23,7 +24,7 @@ use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 use tokio::runtime::Runtime;
 
-pub use self::faults::{DependencyNemesis, Gate};
+pub use self::faults::{DependencyNemesis, Gate, Traffic, TrafficSource};
 
 /// Kafka's usual port. On the loopback interface of an instance, it leads to the cluster under test.
 pub const KAFKA_PORT: u16 = 9092;
@@ -62,6 +63,12 @@ impl Forwarding {
     /// Returns a nemesis that disturbs the connections of the instances.
     pub fn nemesis(&self) -> Box<dyn Nemesis> {
         Box::new(DependencyNemesis::new(self.gates.clone()))
+    }
+
+    /// Returns a way to ask what the instances have sent.
+    pub fn traffic(&self) -> TrafficSource {
+        let dependencies = DependencyNemesis::new(self.gates.clone());
+        Arc::new(move || Ok(dependencies.traffic()))
     }
 }
 

@@ -23,6 +23,7 @@ pub(crate) use self::connection::ConnectionRecorder;
 pub(crate) use self::recording::Recording;
 pub use self::scope::Scope;
 use self::shared::Shared;
+pub(crate) use self::topic_names::TopicNames;
 use super::rules::Route;
 
 /// The recorder of all connections of a proxy. Clones share it.
@@ -39,6 +40,12 @@ impl Recorder {
     /// Returns what is recorded, or `None` before [`Self::start`].
     pub fn scope(&self) -> Option<Scope> {
         self.0.get().map(|shared| shared.scope)
+    }
+
+    /// Returns the names of the topics whose ids the clients were told. It has none before [`Self::start`].
+    pub fn topic_names(&self) -> TopicNames {
+        let shared = self.0.get();
+        shared.map_or_else(TopicNames::default, |shared| shared.names.clone())
     }
 
     /// Calls `subscriber` with each later event, on the thread of the request's connection. A recorder

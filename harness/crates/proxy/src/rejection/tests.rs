@@ -5,10 +5,13 @@ use kafka_protocol::messages::*;
 use kafka_protocol::protocol::{self, Message, StrBytes};
 use plimsoll_kafka_client::codec::encode_batch;
 use plimsoll_kafka_client::messages::{RecordFormat, Sequence};
-use plimsoll_nemesis::faults::{Api, ErrorCode, RequestAction, RequestFault, TargetSelector};
+use plimsoll_nemesis::faults::{
+    Api, ErrorCode, RequestAction, RequestFault, TargetSelector, TopicChoice,
+};
 
 use super::*;
 use crate::frame::{decode, encode};
+use crate::recorder::TopicNames;
 use crate::request::Request;
 
 fn sent<R: protocol::Request>(version: i16, body: &R) -> (Request, Bytes) {
@@ -24,6 +27,15 @@ fn fault(partitions: &[i32]) -> RequestFault {
         partitions: partitions.into(),
         ..RequestFault::once(RequestAction::RejectRequest, TargetSelector::default())
     }
+}
+
+fn rejected(
+    request: &Request,
+    frame: &Bytes,
+    fault: &RequestFault,
+    error: ErrorCode,
+) -> Option<RejectedWrite> {
+    RejectedWrite::new(request, frame, fault, error, &TopicNames::default())
 }
 
 /// Returns a list of one element with default fields, after `change`.
@@ -53,7 +65,7 @@ where
             let response = if api.is_read() {
                 reject_read(&request, &frame, &success, &fault(&[]), *error)
             } else {
-                RejectedWrite::new(&request, &frame, &fault(&[]), *error)
+                rejected(&request, &frame, &fault(&[]), *error)
                     .and_then(|write| write.response(&request, &Bytes::from_static(&[0; 6])))
             };
             let response = response.and_then(|response| decode::<R::Response>(&response, version));
@@ -179,7 +191,7 @@ fn every_read_can_get_every_error_of_its_row() {
 fn the_broker_gets_the_other_partitions_and_the_client_gets_both_results() {
     let (request, frame) = sent(9, &produce(&[0, 1]));
     let reject = |partition| {
-        RejectedWrite::new(
+        rejected(
             &request,
             &frame,
             &fault(&[partition]),
@@ -206,7 +218,7 @@ fn a_member_is_told_that_it_is_unknown_only_once_it_has_been_removed() {
     let member = StrBytes::from_static_str("m-1");
     let heartbeat = HeartbeatRequest::default().with_member_id(member.clone());
     let (request, frame) = sent(3, &heartbeat.with_generation_id(4));
-    let rejection = RejectedWrite::new(&request, &frame, &fault(&[]), ErrorCode::UnknownMemberId);
+    let rejection = rejected(&request, &frame, &fault(&[]), ErrorCode::UnknownMemberId);
     let rejection = rejection.unwrap();
     let leave = LeaveGroupRequest::default().with_member_id(member);
     assert_eq!(rejection.substitute, sent(0, &leave).1);
@@ -225,7 +237,7 @@ fn only_a_producer_without_transactions_is_told_that_it_is_unknown() {
     for (id, is_rejected) in [(None, true), (Some(id), false)] {
         let (request, frame) = sent(9, &numbered(1).with_transactional_id(id));
         let error = ErrorCode::UnknownProducerId;
-        let rejection = RejectedWrite::new(&request, &frame, &fault(&[]), error);
+        let rejection = rejected(&request, &frame, &fault(&[]), error);
         assert_eq!(rejection.is_some(), is_rejected);
     }
 }
@@ -233,7 +245,7 @@ fn only_a_producer_without_transactions_is_told_that_it_is_unknown() {
 #[test]
 fn an_error_that_the_request_rules_out_is_not_injected() {
     let is_rejected = |(request, frame): (Request, Bytes), error| {
-        RejectedWrite::new(&request, &frame, &fault(&[]), error).is_some()
+        rejected(&request, &frame, &fault(&[]), error).is_some()
     };
     let unreplicated = sent(9, &produce(&[0]).with_acks(1));
     assert!(!is_rejected(unreplicated, ErrorCode::NotEnoughReplicas));
@@ -268,4 +280,43 @@ fn an_error_that_the_request_rules_out_is_not_injected() {
         reject_read(&full, &frame, &response, &fault(&[]), error),
         None
     );
+}
+
+#[test]
+fn a_rejection_of_one_topic_lets_the_other_topics_of_the_request_pass() {
+    let to_topics = |names: &[&'static str]| {
+        let data = produce(&[0]).topic_data.remove(0);
+        let named = |name: &&'static str| {
+            data.clone()
+                .with_name(StrBytes::from_static_str(name).into())
+        };
+        sent(
+            9,
+            &produce(&[0]).with_topic_data(names.iter().map(named).collect()),
+        )
+    };
+    let usual = ["invoices".to_owned()].into();
+    for topics in [
+        TopicChoice::Named("dead".to_owned()),
+        TopicChoice::New { usual },
+    ] {
+        let fault = RequestFault {
+            topics,
+            ..fault(&[])
+        };
+        let reject = |(request, frame)| {
+            rejected(
+                &request,
+                &frame,
+                &fault,
+                ErrorCode::TopicAuthorizationFailed,
+            )
+        };
+        assert!(reject(to_topics(&["invoices"])).is_none());
+        let rejection = reject(to_topics(&["invoices", "dead"])).unwrap();
+        assert_eq!(rejection.substitute, to_topics(&["invoices"]).1);
+        let errors = decode::<ProduceResponse>(&rejection.errors, 9).unwrap();
+        let names = Vec::from_iter(errors.responses.iter().map(|topic| topic.name.as_str()));
+        assert_eq!(names, ["dead"]);
+    }
 }

@@ -10,6 +10,7 @@ use kafka_protocol::messages::add_partitions_to_txn_response::{
 use kafka_protocol::messages::offset_commit_response::{
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
+use kafka_protocol::messages::produce_request::TopicProduceData;
 use kafka_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use kafka_protocol::messages::txn_offset_commit_response::{
     TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
@@ -28,6 +29,7 @@ use plimsoll_checkers::history::error_code::OPERATION_NOT_ATTEMPTED;
 use plimsoll_nemesis::faults::{Api, ErrorCode, RequestFault};
 
 use crate::frame::{decode, edit, encode};
+use crate::recorder::TopicNames;
 use crate::request::Request;
 
 /// A write that a fault has rejected.
@@ -49,6 +51,22 @@ enum Purpose {
     Eviction(Bytes),
 }
 
+/// The parts of a request that get an error.
+#[derive(Clone, Copy)]
+struct Selection<'a> {
+    /// Selects among the topics of a Produce request.
+    topic: &'a dyn Fn(&TopicProduceData) -> bool,
+    /// Selects among the numbers of the partitions.
+    partition: &'a dyn Fn(i32) -> bool,
+}
+
+impl Selection<'_> {
+    const ALL: Self = Self {
+        topic: &|_| true,
+        partition: &|_| true,
+    };
+}
+
 impl RejectedWrite {
     /// Returns `None` if the request in `frame` has no partition of `fault`, or cannot get `error`.
     pub fn new(
@@ -56,15 +74,22 @@ impl RejectedWrite {
         frame: &Bytes,
         fault: &RequestFault,
         error: ErrorCode,
+        names: &TopicNames,
     ) -> Option<Self> {
         if !is_possible(request, frame, error)? {
             return None;
         }
-        let is_rejected = |partition| fault.selects_partition(partition);
-        let errors = error_response(request, frame, error as i16, &is_rejected)?;
+        let rejected = Selection {
+            topic: &|topic| {
+                let name = names.resolve(&topic.name, topic.topic_id.as_bytes());
+                fault.topics.selects(name.as_deref())
+            },
+            partition: &|partition| fault.selects_partition(partition),
+        };
+        let errors = error_response(request, frame, error as i16, rejected)?;
         let (purpose, substitute) = if error == ErrorCode::UnknownMemberId {
             (Purpose::Eviction(frame.clone()), eviction(request, frame)?)
-        } else if let Some(rest) = remainder(request, frame, &is_rejected) {
+        } else if let Some(rest) = remainder(request, frame, rejected) {
             (Purpose::Remainder, rest)
         } else {
             let placeholder = request.substitute(0, &ApiVersionsRequest::default())?;
@@ -91,7 +116,7 @@ impl RejectedWrite {
                 0 => Some(self.errors.clone()),
                 // The eviction failed, so the member may still exist. Respond with the eviction's
                 // error, which the original request would have received too.
-                code => error_response(request, frame, code, &|_| true),
+                code => error_response(request, frame, code, Selection::ALL),
             },
         }
     }
@@ -167,8 +192,9 @@ fn error_response(
     request: &Request,
     frame: &Bytes,
     code: i16,
-    is_rejected: &dyn Fn(i32) -> bool,
+    rejected: Selection<'_>,
 ) -> Option<Bytes> {
+    let is_rejected = rejected.partition;
     let (correlation, version) = (request.correlation, request.version);
     // The response types have the same structure, but share no trait.
     macro_rules! whole {
@@ -200,7 +226,7 @@ fn error_response(
     }
     match request.fault_api()? {
         Api::Produce => {
-            let response = failed_produce(request.body(frame)?, code, is_rejected)?;
+            let response = failed_produce(request.body(frame)?, code, rejected)?;
             encode(correlation, version, &response)
         }
         Api::AddPartitionsToTxn => {
@@ -236,10 +262,12 @@ fn error_response(
 }
 
 fn failed_produce(
-    request: ProduceRequest,
+    mut request: ProduceRequest,
     code: i16,
-    is_rejected: &dyn Fn(i32) -> bool,
+    rejected: Selection<'_>,
 ) -> Option<ProduceResponse> {
+    let is_rejected = rejected.partition;
+    request.topic_data.retain(rejected.topic);
     // A log start offset of 0 tells the producer that its state expired although its records are
     // still in the log (KIP-360).
     let log_start = if code == ErrorCode::UnknownProducerId as i16 {
@@ -295,14 +323,18 @@ fn failed_addition(
 }
 
 /// Returns the request without its rejected partitions, if any other is left.
-fn remainder(request: &Request, frame: &Bytes, is_rejected: &dyn Fn(i32) -> bool) -> Option<Bytes> {
+fn remainder(request: &Request, frame: &Bytes, rejected: Selection<'_>) -> Option<Bytes> {
     macro_rules! without {
-        ($Request:ty, $topics:ident, $partitions:ident, $index:ident) => {{
+        ($Request:ty, $topics:ident, $is_selected:expr, $partitions:ident, $index:ident) => {{
             let mut body = request.body::<$Request>(frame)?;
-            for topic in &mut body.$topics {
+            for topic in body
+                .$topics
+                .iter_mut()
+                .filter(|topic| ($is_selected)(&**topic))
+            {
                 topic
                     .$partitions
-                    .retain(|partition| !is_rejected(partition.$index));
+                    .retain(|partition| !(rejected.partition)(partition.$index));
             }
             body.$topics.retain(|topic| !topic.$partitions.is_empty());
             if body.$topics.is_empty() {
@@ -312,10 +344,28 @@ fn remainder(request: &Request, frame: &Bytes, is_rejected: &dyn Fn(i32) -> bool
         }};
     }
     match request.fault_api()? {
-        Api::Produce => without!(ProduceRequest, topic_data, partition_data, index),
-        Api::OffsetCommit => without!(OffsetCommitRequest, topics, partitions, partition_index),
+        Api::Produce => without!(
+            ProduceRequest,
+            topic_data,
+            rejected.topic,
+            partition_data,
+            index
+        ),
+        Api::OffsetCommit => without!(
+            OffsetCommitRequest,
+            topics,
+            |_| true,
+            partitions,
+            partition_index
+        ),
         Api::TxnOffsetCommit => {
-            without!(TxnOffsetCommitRequest, topics, partitions, partition_index)
+            without!(
+                TxnOffsetCommitRequest,
+                topics,
+                |_| true,
+                partitions,
+                partition_index
+            )
         }
         _ => None,
     }

@@ -348,6 +348,7 @@ impl Server {
             | Action::Burst(_)
             | Action::Idle(_)
             | Action::ForEachDependency(_)
+            | Action::ForEachTopic(_)
             | Action::Wait(Wait {
                 condition: Condition::Working { .. } | Condition::Takeover { .. },
                 ..

@@ -63,6 +63,7 @@ pub fn workload(run: Run<'_>, kind: PipelineKind) -> anyhow::Result<BoundWorkloa
         client: run.cluster.kafka_client(&run.options.topic),
         requests: requests.map(|events| Rc::new(events.into())),
         input_queries: input_queries.into(),
+        dependency_traffic: run.cluster.dependency_traffic.clone(),
     };
     Ok(bind_async(run, Rc::new(workload), settings))
 }

@@ -391,7 +391,10 @@ pub(crate) fn stalled_output(b: &mut Builder<'_>) {
 
 /// A service that the application uses fails, and an instance may fail meanwhile.
 pub(crate) fn dependency_fails(b: &mut Builder<'_>) {
-    let kind = b.pick(&FaultGroup::Dependency.kinds());
+    let mut kinds = FaultGroup::Dependency.kinds();
+    // A fault that hits no request would end the scenario.
+    kinds.retain(|kind| !kind.needs_http());
+    let kind = b.pick(&kinds);
     if !b.stage.has_dependencies || b.state.is_refused(kind.name()) {
         return member_fails(b);
     }

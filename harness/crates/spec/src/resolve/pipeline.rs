@@ -138,7 +138,11 @@ impl Options {
         if hits_instances && !explicit.contains(Key::Faults) {
             self.faults.kinds.push(FaultKind::Rescale);
             if self.may_have_dependencies() {
-                self.faults.kinds.extend(FaultGroup::Dependency.kinds());
+                // The protocol of the dependencies is not known yet.
+                let kinds = FaultGroup::Dependency.kinds().into_iter();
+                self.faults
+                    .kinds
+                    .extend(kinds.filter(|kind| !kind.needs_http()));
             }
         }
         if !explicit.contains(Key::TimeLimit) {

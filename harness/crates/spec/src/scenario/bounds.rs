@@ -88,7 +88,8 @@ pub fn selectors(action: &Action) -> Vec<TargetSelector> {
         | Action::Clients(_)
         | Action::Burst(_)
         | Action::ForEach(..)
-        | Action::ForEachDependency(_) => Vec::new(),
+        | Action::ForEachDependency(_)
+        | Action::ForEachTopic(_) => Vec::new(),
     }
 }
 
@@ -107,6 +108,7 @@ fn name_partitions(steps: &mut [Step], topic: &str) {
             }
             Action::ForEach(_, body)
             | Action::ForEachDependency(body)
+            | Action::ForEachTopic(body)
             | Action::Meanwhile(body) => name_partitions(body, topic),
             Action::Heal(_)
             | Action::At(_)

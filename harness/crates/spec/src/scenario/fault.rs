@@ -34,6 +34,8 @@ pub(super) struct RawFault {
     pub chance: Option<String>,
     pub error: Option<ErrorCode>,
     pub partitions: Option<Vec<u16>>,
+    pub topic: Option<String>,
+    pub new_topic: Option<bool>,
     pub release_after: Option<toml::Value>,
     pub delay: Option<toml::Value>,
     pub timeout: Option<toml::Value>,

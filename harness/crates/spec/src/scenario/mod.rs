@@ -115,6 +115,8 @@ pub const INCIDENTS: &[(&str, &str)] = &[
     incident!("shutdown"),
     incident!("first-commit"),
     incident!("dependency-down"),
+    incident!("dependency-down-at-start"),
+    incident!("dependency-errors"),
     incident!("dependency-hangs"),
     incident!("dependency-drops"),
     incident!("failover"),

@@ -3,7 +3,9 @@
 use std::num::NonZeroU32;
 
 use plimsoll_engine::duration::Duration;
-use plimsoll_nemesis::faults::{Api, Percent, RequestAction, RequestFault, TargetSelector};
+use plimsoll_nemesis::faults::{
+    Api, Percent, RequestAction, RequestFault, TargetSelector, TopicChoice,
+};
 use plimsoll_nemesis::schedule::UNTIL_HEALED_MS;
 use toml::Value;
 
@@ -25,6 +27,8 @@ impl RawFault {
             ("chance", self.chance.is_some()),
             ("error", self.error.is_some()),
             ("partitions", self.partitions.is_some()),
+            ("topic", self.topic.is_some()),
+            ("new-topic", self.new_topic.is_some()),
             ("release-after", self.release_after.is_some()),
             ("delay", self.delay.is_some()),
             ("timeout", self.timeout.is_some()),
@@ -57,6 +61,7 @@ impl RawFault {
                     .flatten()
                     .map(|partition| i32::from(*partition)),
             ),
+            topics: self.topics()?,
             release_after: self.release_after.as_ref().map(apis).transpose()?,
             delay_ms: self.delay.as_ref().map(delay).transpose()?,
             timeout_ms: self.timeout.as_ref().map_or(Ok(default.timeout_ms), time)?,
@@ -65,6 +70,15 @@ impl RawFault {
         };
         fault.validate().map_err(StepError::Invalid)?;
         Ok(fault)
+    }
+
+    fn topics(&self) -> Result<TopicChoice, StepError> {
+        match (&self.topic, self.new_topic.unwrap_or(false)) {
+            (None, false) => Ok(TopicChoice::Any),
+            (Some(name), false) => Ok(TopicChoice::Named(name.clone())),
+            (None, true) => Ok(TopicChoice::New { usual: [].into() }),
+            (Some(_), true) => Err(StepError::invalid("use either `topic` or `new-topic`")),
+        }
     }
 }
 

@@ -17,7 +17,7 @@ use super::fault::{fault, partition, target, time};
 use crate::options::config_names::unknown_name;
 use crate::options::fault_names;
 
-pub(super) const ACTIONS: [&str; 17] = [
+pub(super) const ACTIONS: [&str; 18] = [
     "inject",
     "heal",
     "wait",
@@ -30,6 +30,7 @@ pub(super) const ACTIONS: [&str; 17] = [
     "for-each-node",
     "for-each-rack",
     "for-each-dependency",
+    "for-each-topic",
     "meanwhile",
     "feed",
     "mirror",
@@ -132,6 +133,8 @@ impl StepParser {
             Action::ForEach(NodeGroup::Racks, self.body(body, number)?)
         } else if let Some(body) = fields.take("for-each-dependency")? {
             Action::ForEachDependency(self.body(body, number)?)
+        } else if let Some(body) = fields.take("for-each-topic")? {
+            Action::ForEachTopic(self.body(body, number)?)
         } else if let Some(body) = fields.take("meanwhile")? {
             // These steps can heal only their own faults, so they have their own names.
             Action::Meanwhile(StepParser::default().body(body, number)?)

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use plimsoll_engine::duration::Duration;
-use plimsoll_nemesis::faults::{Fault, KillMode, Operation, Plane, RequestFault, TargetRole};
+use plimsoll_nemesis::faults::{
+    Fault, KillMode, Operation, Plane, RequestFault, TargetRole, TopicChoice,
+};
 use plimsoll_nemesis::schedule::FOREVER_MS;
 use plimsoll_nemesis::schedule::script::{Action, Condition, MirrorState, NodeGroup, Span, Step};
 use serde::Serialize;
@@ -112,6 +114,7 @@ pub fn step_table(step: &Step) -> Table {
         Action::ForEach(NodeGroup::All, body) => empty.with("for-each-node", tables(body)),
         Action::ForEach(NodeGroup::Racks, body) => empty.with("for-each-rack", tables(body)),
         Action::ForEachDependency(body) => empty.with("for-each-dependency", tables(body)),
+        Action::ForEachTopic(body) => empty.with("for-each-topic", tables(body)),
         Action::Meanwhile(body) => empty.with("meanwhile", tables(body)),
         Action::Feed(feed) => empty.with("feed", feed),
         Action::Mirror(action) => empty.with("mirror", action),
@@ -156,6 +159,10 @@ fn fault_fields(fault: &Fault) -> Fields {
 
 fn request_fields(fields: Fields, fault: &RequestFault) -> Fields {
     let apis = (!fault.apis.is_empty()).then(|| apis_value(&fault.apis));
+    let topic = match &fault.topics {
+        TopicChoice::Named(name) => Some(name),
+        TopicChoice::Any | TopicChoice::New { .. } => None,
+    };
     fields
         .with("api", apis)
         .with("committed", fault.committed)
@@ -166,6 +173,8 @@ fn request_fields(fields: Fields, fault: &RequestFault) -> Fields {
             "partitions",
             Some(&fault.partitions).filter(|partitions| !partitions.is_empty()),
         )
+        .with("topic", topic)
+        .with_flag("new-topic", matches!(fault.topics, TopicChoice::New { .. }))
         .with(
             "release-after",
             fault.release_after.as_deref().map(apis_value),

@@ -9,6 +9,7 @@ use plimsoll_checkers::history::pipeline::ControlRuns;
 use plimsoll_nemesis::schedule::script::Feed;
 use plimsoll_proxy::request_log::{Records, RequestPart};
 use plimsoll_proxy::{AimTimes, InputQueries, InputQuery, Position};
+use tokio::time::sleep;
 
 use super::requests::input_ids;
 use super::{PipelineConfig, PipelineContext};
@@ -18,6 +19,9 @@ use crate::PipelineKind;
 const SHORT_SEARCH: Duration = Duration::from_secs(1);
 /// How long it waits if they had some.
 const LONG_SEARCH: Duration = Duration::from_secs(10);
+/// How long a crash that is being aimed holds back a retry or a dead letter. The proxy holds all writes
+/// alike, so a commit that waits only for the outputs would otherwise not overtake it.
+const HANDOVER_HOLD: Duration = Duration::from_millis(400);
 
 impl PipelineConfig {
     /// Returns how the proxy aims a crash, if the subject is an application whose outputs pass the proxy.
@@ -27,7 +31,7 @@ impl PipelineConfig {
         topics.extend(
             control_runs
                 .iter()
-                .flat_map(|runs| runs.other_outputs.keys()),
+                .flat_map(|runs| runs.other_outputs.keys().chain(&runs.written_topics)),
         );
         if self.kind != PipelineKind::App || topics.is_empty() {
             return None;
@@ -44,7 +48,15 @@ impl PipelineConfig {
             return control_runs.is_none_or(|runs| runs.has_ids);
         }
         let other = control_runs.and_then(|runs| runs.other_outputs.get(topic));
-        other.is_some_and(|other| other.has_ids)
+        other.is_some_and(|other| other.has_ids) || self.takes_inputs(topic)
+    }
+
+    /// Returns whether the application hands inputs to `topic`, as it does with retries and dead letters.
+    fn takes_inputs(&self, topic: &str) -> bool {
+        let is_taker = |runs: &ControlRuns| {
+            runs.written_topics.contains(topic) && !runs.other_outputs.contains_key(topic)
+        };
+        !self.is_named_output(topic) && self.control_runs.as_ref().is_some_and(is_taker)
     }
 }
 
@@ -103,8 +115,19 @@ pub(super) fn spawn(cx: &PipelineContext, mut queries: InputQueries) {
                     .push_back(Feed::DeepBacklog);
             }
             let inputs = parts.iter().flat_map(|part| inputs_of(&context, part));
-            // An error means that the connection has been closed.
-            let _ = reply.send(inputs.collect());
+            let inputs = Vec::from_iter(inputs);
+            let mut topics = parts
+                .iter()
+                .filter_map(|part| part.request.produced().map(topic_of));
+            let is_handover = topics.all(|topic| context.config.takes_inputs(topic));
+            context.tasks.spawn(async move {
+                if is_handover {
+                    sleep(HANDOVER_HOLD).await;
+                }
+                // An error means that the connection has been closed.
+                let _ = reply.send(inputs);
+                Ok(())
+            });
         }
         Ok(())
     });

@@ -10,6 +10,7 @@ use plimsoll_checkers::history::pipeline::{
 };
 use tokio::time::{Instant, sleep};
 
+use super::dependencies::DependencyWatch;
 use super::feeder::{Feeder, Missing};
 use super::pacing::{OUTPUTS_PER_ENTRY, POLL_INTERVAL};
 use super::visibility::PartitionLog;
@@ -101,12 +102,17 @@ pub(super) async fn require_join(cx: &PipelineContext, feeder: &mut Feeder) -> R
 
 /// Sends as many inputs as the application processes in a few seconds. Later runs derive their rate
 /// from that number.
-pub(super) async fn calibrate(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
+pub(super) async fn calibrate(
+    cx: &PipelineContext,
+    feeder: &mut Feeder,
+    dependencies: &mut DependencyWatch,
+) -> Result<()> {
     let start = Instant::now();
     for size in BURSTS {
         if start.elapsed() >= BURSTS_TIME {
             break;
         }
+        dependencies.begin_burst()?;
         process_burst(cx, feeder, size).await?;
     }
     Ok(())

@@ -9,6 +9,7 @@ mod batches;
 mod compacted;
 mod context;
 mod control_runs;
+mod dependencies;
 mod drain;
 mod extra_topic;
 mod feeder;
@@ -37,6 +38,7 @@ use plimsoll_checkers::history::Header;
 use plimsoll_checkers::history::pipeline::{Consuming, ControlRuns, Observation, PipelineInfo};
 use plimsoll_checkers::models::Model;
 use plimsoll_checkers::{Checker, PipelineChecker};
+use plimsoll_engine::forward::TrafficSource;
 use plimsoll_engine::session::{Phase, key};
 use plimsoll_engine::system::Instances;
 use plimsoll_engine::tasks::{AsyncWorkload, LocalFuture, TaskContext};
@@ -48,6 +50,7 @@ use plimsoll_proxy::request_log::{RequestBuffer, RequestEvents};
 
 pub(crate) use self::compacted::CompactedTopic;
 use self::context::Observed;
+use self::dependencies::DependencyWatch;
 pub(crate) use self::extra_topic::ExtraTopic;
 use self::feeder::Feeder;
 use self::input::PipelineInput;
@@ -146,6 +149,8 @@ pub struct PipelineWorkload {
     pub requests: Option<Rc<RefCell<RequestEvents>>>,
     /// The proxy's queries, if it aims crashes by [`PipelineConfig::aim_times`]. The run takes them.
     pub input_queries: Cell<Option<InputQueries>>,
+    /// What the instances have sent to their dependencies, if that is observed.
+    pub dependency_traffic: Option<TrafficSource>,
 }
 
 impl PipelineWorkload {
@@ -177,10 +182,11 @@ impl PipelineWorkload {
         }
         let first_id = feeder.end_probes();
         cx.tasks.record(Consuming { first_id }.to_op());
+        let mut dependencies = DependencyWatch::new(self.dependency_traffic.clone());
         if cx.is_first_control_run() {
             // In a livelock, the output of a burst never stops growing.
             tokio::select! {
-                calibrated = control_runs::calibrate(cx, &mut feeder) => calibrated?,
+                calibrated = control_runs::calibrate(cx, &mut feeder, &mut dependencies) => calibrated?,
                 _ = batches::conclusion(cx) => {}
             }
         }
@@ -198,6 +204,9 @@ impl PipelineWorkload {
             () = feeder.feed_forever() => {}
         }
         drain::run(cx, &mut feeder).await?;
+        if cx.is_first_control_run() {
+            dependencies.record(cx)?;
+        }
         self.subject.after_drain(cx).await?;
         if let Some(counter) = fetch_counter {
             cx.tasks.record(counter.borrow().total().to_op());

@@ -9,6 +9,7 @@ use plimsoll_engine::session::ClientStage;
 use plimsoll_kafka_client::messages::groups::CoordinatorKey;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::drain::rest_if_missing;
 use super::feeder::Feeder;
 use super::group_observer::{is_rebalancing, owned};
 use super::pacing::{POLL_INTERVAL, QUICK_INTERVAL, until};
@@ -109,11 +110,16 @@ async fn await_consumption(cx: &PipelineContext, feeder: &mut Feeder) -> Result<
     // This first read fails if the output already has results, which would hide losses.
     cx.output_reader.count(cx).await?;
     let mut idleness = Idleness::new();
+    let mut rejections = Rejections::default();
     let limit = cx.settle_limit() + start_allowance(cx);
     loop {
         probe(cx, feeder).await?;
         if is_consuming(cx).await? {
             return Ok(());
+        }
+        if rejections.are_likely(cx).await {
+            let written = other_topics::written(cx).await;
+            bail!(explain_rejections(cx, &written));
         }
         // An application that has begun to fetch is slow, and not misconfigured.
         let is_slow = cx.has_fetched() && !cx.has_committed();
@@ -233,6 +239,55 @@ impl Idleness {
     }
 }
 
+/// Detects an application that rejects every input, while it has no output yet.
+///
+/// It commits them, and writes to its log or to a topic that nothing reads instead. A silent application
+/// may be collecting a window, and a topic with a reader may lead to the output, so those get more time.
+#[derive(Default)]
+struct Rejections {
+    /// When it was first seen to have committed, and the end of its log at that time.
+    first_commit: Option<(Instant, u64)>,
+}
+
+impl Rejections {
+    async fn are_likely(&mut self, cx: &PipelineContext) -> bool {
+        let has_had_outputs = cx.control_runs().is_some_and(|runs| runs.inputs > 0);
+        if cx.config.kind != PipelineKind::App || has_had_outputs || !cx.has_committed() {
+            return false;
+        }
+        let (log_bytes, reads_other_topics) = {
+            let observed = cx.observed.borrow();
+            let log_bytes = observed.logs.values().map(|log| log.bytes).sum();
+            (
+                log_bytes,
+                observed.fetched.keys().any(|key| !cx.is_input(key)),
+            )
+        };
+        let (since, earlier_bytes) = *self.first_commit.get_or_insert((Instant::now(), log_bytes));
+        if reads_other_topics || since.elapsed() < rest_if_missing(cx.settle_limit()) {
+            return false;
+        }
+        log_bytes > earlier_bytes || !other_topics::written(cx).await.is_empty()
+    }
+}
+
+/// Returns the error for an application that has [`Rejections`]. It has `written` to these other topics.
+fn explain_rejections(cx: &PipelineContext, written: &[String]) -> String {
+    let committed: i64 = cx
+        .committed()
+        .into_values()
+        .map(|offset| offset.max(0))
+        .sum();
+    let (place, option) = describe_output(cx);
+    format!(
+        "the application seems to reject every input: it committed {committed} of them, and wrote nothing to {place}{}. \
+         Give it inputs that it accepts, with --record-template or --input-file. \
+         If it does accept them, check {option}, or raise `settle-limit` to six times the delay of its first output; {}",
+        describe_other_writes(written),
+        cx.log_tail()
+    )
+}
+
 /// Fails if an instance keeps exiting.
 fn require_running(cx: &PipelineContext) -> Result<()> {
     let hint = if cx.config.kind == PipelineKind::App && cx.group_state().is_none() {
@@ -308,16 +363,29 @@ fn describe_direct_input(cx: &PipelineContext, feeder: &Feeder, seconds: u64) ->
 /// Says that the subject has consumed its input, but has written no output.
 fn describe_missing_output(cx: &PipelineContext, seconds: u64) -> String {
     let input = cx.config.input_names();
-    let (place, option) = match &cx.output {
+    let (place, option) = describe_output(cx);
+    format!(
+        "consumed topic {input} but wrote nothing to {place} within {seconds} s; check that it accepts the inputs, check {option}, and clear any state from earlier runs with --setup-command"
+    )
+}
+
+/// Returns where the outputs are expected, and the option that says so.
+fn describe_output(cx: &PipelineContext) -> (String, &'static str) {
+    match &cx.output {
         Some(topic) => (
             format!("topic {}", topic.name),
             "--output, or use --output-command for another sink",
         ),
         None => ("its sink".to_owned(), cx.output_reader.properties.option),
-    };
-    format!(
-        "consumed topic {input} but wrote nothing to {place} within {seconds} s; check {option}, and clear any state from earlier runs with --setup-command"
-    )
+    }
+}
+
+/// Returns a clause about the other topics that were `written`, if there are any.
+fn describe_other_writes(written: &[String]) -> String {
+    match written {
+        [] => String::new(),
+        _ => format!("; it wrote to {}", written.join(", ")),
+    }
 }
 
 /// Says that the subject has not consumed its input, and what the groups show about that.
@@ -363,10 +431,7 @@ fn explain_silence(
     } else {
         describe_unconsumed_input(cx, seconds)
     };
-    let elsewhere = match written {
-        [] => String::new(),
-        _ => format!("; it wrote to {}", written.join(", ")),
-    };
+    let elsewhere = describe_other_writes(written);
     format!(
         "{} {problem}{elsewhere}; {}",
         cx.subject.name(),

@@ -52,6 +52,8 @@ pub enum Request {
     RemoveOverlay,
     /// Relays the connections to these services, given the main processes of their containers.
     Intercept(Vec<(String, Vec<i32>)>),
+    /// Asks what the instances have sent to those services.
+    Traffic,
     Start(PlannedFault, ClusterView),
     IsPending(u64),
     Inject(PlannedFault, ClusterView),
@@ -156,6 +158,7 @@ fn execute(request: Request, faults: &Faults) -> anyhow::Result<Value> {
         Request::Start(planned, view) if planned.fault.kind().affects_dependency() => {
             json!(dependencies().start(&planned, &view, targets)?)
         }
+        Request::Traffic => json!(dependencies().traffic()),
         Request::IsPending(id) => json!(dependencies().is_pending(id, targets)),
         Request::Inject(planned, view) if planned.fault.kind().affects_dependency() => {
             json!(dependencies().inject(&planned, &view, targets)?)

@@ -18,7 +18,6 @@ pub(super) struct StepSettings {
     pub client_delay_ms: u64,
     pub metadata_age_ms: u64,
     pub start_limit_ms: u64,
-    pub dependencies: usize,
     /// Whether a caller sends the steps one at a time.
     pub is_open: bool,
 }

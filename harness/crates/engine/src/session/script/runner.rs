@@ -50,7 +50,6 @@ impl ScriptRunner {
                 client_delay_ms: script.client_delay_ms,
                 metadata_age_ms: script.metadata_age_ms,
                 start_limit_ms: script.start_limit_ms,
-                dependencies: script.dependencies,
                 is_open,
             },
             caller: is_open.then(Caller::default),

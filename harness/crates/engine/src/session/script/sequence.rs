@@ -144,7 +144,9 @@ impl Sequence {
                 in_background,
             } => self.operate(&step.number, operation, *in_background, context),
             Action::ForEach(group, _) => Ok(self.repeat_for_nodes(step, *group, context)),
-            Action::ForEachDependency(body) => Ok(self.repeat_for_dependencies(body, context)),
+            Action::ForEachDependency(_) | Action::ForEachTopic(_) => Err(StepFailure::new(
+                "is a loop that only a scenario file can have".to_owned(),
+            )),
             // The script runner starts a separate sequence for the steps in `body`.
             Action::Meanwhile(body) => Ok(unread_outcome(json!({ "meanwhile": body.len() }))),
             Action::Feed(feed) => Ok(order_feed(*feed, context)),
@@ -352,14 +354,6 @@ impl Sequence {
         let members = loops::members(group, step.action.body(), context.cluster.view());
         self.run_next(&loops::unroll(step, group, &members));
         unread_outcome(json!({ format!("for_each_{}", group.variable()): members }))
-    }
-
-    fn repeat_for_dependencies(&mut self, body: &[Step], context: &StepContext<'_>) -> Progress {
-        let count = context.settings.dependencies;
-        for _ in 0..count {
-            self.run_next(body);
-        }
-        unread_outcome(json!({ "for_each_dependency": count }))
     }
 
     /// Puts `steps` before the remaining ones.

@@ -26,6 +26,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use self::commits::CommitWatch;
 use self::crashes::CrashWatch;
+pub(super) use self::status::rest_if_missing;
 use self::status::{DrainResult, QUIET_IF_MISSING, Status};
 use super::feeder::{Feeder, Missing};
 use super::group_observer::{is_rebalancing, owned};

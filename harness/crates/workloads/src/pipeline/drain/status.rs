@@ -7,6 +7,11 @@ pub(super) const QUIET_IF_MISSING: Duration = Duration::from_secs(12);
 /// A subject that keeps making progress gets this many times as long as one that makes none.
 const PROGRESS_FACTOR: u32 = 4;
 
+/// Returns for how long the output of a committed input is usually awaited.
+pub(in crate::pipeline) fn rest_if_missing(settle_limit: Duration) -> Duration {
+    QUIET_IF_MISSING.max(settle_limit / 6)
+}
+
 /// How the wait for the subject has ended.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum DrainResult {
@@ -88,12 +93,11 @@ impl Status {
     /// Returns how long the subject must be at rest before a missing output is no longer expected.
     fn required_rest(&self, settle_limit: Duration) -> Duration {
         // A later stage may hold its output for a commit interval or a session timeout.
-        let rest = if self.has_later_stages || self.may_be_buffering {
-            settle_limit * 2 / 3
+        if self.has_later_stages || self.may_be_buffering {
+            QUIET_IF_MISSING.max(settle_limit * 2 / 3)
         } else {
-            settle_limit / 6
-        };
-        rest.max(QUIET_IF_MISSING)
+            rest_if_missing(settle_limit)
+        }
     }
 
     fn has_time_left(&self, settle_limit: Duration) -> bool {
