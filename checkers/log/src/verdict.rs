@@ -66,11 +66,12 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> LogVerdict {
     ];
     let mut not_tested = findings.not_tested;
     not_tested.extend(findings.not_tested_by_watch);
-    let mut affected_topics = Vec::new();
+    let (mut affected_topics, mut stopped) = (Vec::new(), Vec::new());
     if let Some(topics) = &mut findings.other_topics {
         topics.amend(&mut not_tested);
         if findings.harness_failure.is_none() {
             affected_topics = std::mem::take(&mut topics.impacts);
+            stopped = std::mem::take(&mut topics.stopped);
         }
     }
     let mut verdict = Verdict::new(LogDetail {
@@ -97,6 +98,10 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> LogVerdict {
     }
     if let Some(cause) = findings.harness_failure {
         verdict.add_harness_failure(cause);
+    }
+    // What has stopped comes first, because it often explains the other reasons.
+    for untested in stopped {
+        verdict.add_not_tested(untested);
     }
     match other_topics::open_question(&verdict.findings) {
         Some(question) => verdict.add_not_tested(question),

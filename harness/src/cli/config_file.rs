@@ -22,6 +22,18 @@ const RESUME: &str = "resume";
 /// The flags that are not options.
 const NOT_OPTIONS: [&str; 5] = [CONFIG, RESUME, "set", "help", "verbose"];
 
+/// The options that a watch takes from the top level, apart from those of its connection. They either
+/// do not affect the cluster, or have no use in a test.
+const SHARED_WITH_WATCH: [Key; 7] = [
+    Key::Out,
+    Key::Format,
+    Key::KafkaHome,
+    Key::MayStop,
+    Key::KeepTopic,
+    Key::FaultCommands,
+    Key::DryRun,
+];
+
 /// What the config file has for one command.
 #[derive(Default)]
 pub struct ConfigFile {
@@ -171,7 +183,7 @@ impl Usage {
 /// Says why `command` does not take an option.
 pub fn not_accepted(key: Key, command: &str) -> String {
     let hint = match key {
-        Key::BootstrapServer | Key::KeepTopic | Key::FaultCommands | Key::DryRun => {
+        Key::BootstrapServer | Key::MayStop | Key::KeepTopic | Key::FaultCommands | Key::DryRun => {
             "use `plimsoll watch` for an existing cluster"
         }
         Key::RunTimeout => "it limits the runs of a campaign, so use --time-limit or remove it",
@@ -281,12 +293,8 @@ fn applies(command: &str, matches: &ArgMatches, setting: &Setting, given: &Overr
         // The faults in the default config file are meant for `test`. `up` uses them only with an
         // explicit `--config`.
         Setting::Faults(_) if command == "up" => matches.contains_id(CONFIG),
-        Setting::Faults(faults) if is_watch => {
-            faults.kinds.is_empty() && !given.contains(Key::FaultCommands)
-        }
-        Setting::FaultInterval(_) | Setting::FaultTarget(_) if is_watch => {
-            given.contains(Key::FaultCommands)
-        }
+        // The other options are meant for a disposable cluster, and could harm one that is in use.
+        _ if is_watch => SHARED_WITH_WATCH.contains(&setting.key()),
         Setting::UpgradeTo(_) | Setting::StopOnViolation(_) => true,
         // A scenario or an incident has its own faults, and needs the time for them.
         _ => !has_own_faults || !FAULT_OPTIONS.contains(&setting.key()),

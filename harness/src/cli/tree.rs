@@ -29,8 +29,9 @@ const GROUPS: [(&str, &[&str]); 5] = [
 const BUNDLED_ONLY: [&str; 5] = ["audit", "watch", "up", "shrink", "cap"];
 /// The subcommands whose system can be named without a flag.
 const TAKE_SYSTEM: [&str; 5] = ["audit", "compare", "soak", "test", "scenario"];
-const WATCH_ONLY: [Key; 4] = [
+const WATCH_ONLY: [Key; 5] = [
     Key::BootstrapServer,
+    Key::MayStop,
     Key::KeepTopic,
     Key::FaultCommands,
     Key::DryRun,

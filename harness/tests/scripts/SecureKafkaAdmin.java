@@ -18,6 +18,7 @@
 //   traffic TOPIC [RECORDS]                      writes records and commits them as the group TOPIC. Without a
 //                                                number, it also deletes them, until the topic is deleted
 //   elect-unclean TOPIC                          forces an election until every partition has a leader
+//   elect-preferred                              gives every partition back to its preferred leader
 //   snapshot                                     prints all topics, end offsets, settings, groups and ACLs
 
 import java.time.Duration;
@@ -67,6 +68,7 @@ public class SecureKafkaAdmin {
             case "delete-group" -> admin.deleteConsumerGroups(args).all().get();
             case "traffic" -> traffic(admin, servers, args);
             case "elect-unclean" -> electUnclean(admin, args.get(0));
+            case "elect-preferred" -> admin.electLeaders(ElectionType.PREFERRED, null).partitions().get();
             case "snapshot" -> snapshot(admin).forEach(System.out::println);
             default -> throw new IllegalArgumentException("unknown command " + command);
         }

@@ -72,6 +72,22 @@ pub enum Recommendation {
     AbortTransaction,
     /// A group has stopped committing for an unknown reason.
     CheckConsumers,
+    /// A group has lost its members.
+    RestartConsumers,
+    /// A topic has stopped getting records for an unknown reason.
+    CheckProducers,
+    /// Clients stopped after a change of an ACL.
+    RestoreAcls,
+    /// A broker is down.
+    RestartBroker,
+    /// A broker is listed at an address at which it does not respond.
+    CheckAdvertisedAddress,
+    /// One or more controllers are down.
+    RestartControllers,
+    /// Records were removed long before the end of their retention.
+    CheckTimestamps,
+    /// A group has gone on without its offsets.
+    KeepGroupOffsets,
 
     // A mirror.
     /// The primary was destroyed with records that the mirror had not copied yet.
@@ -171,6 +187,30 @@ impl fmt::Display for Recommendation {
             }
             Self::CheckConsumers => {
                 "Look at the logs of the group's consumers, and check whether a quota or an ACL has changed for them."
+            }
+            Self::RestartConsumers => {
+                "Start the group's consumers again, and look in their logs for why they exited."
+            }
+            Self::CheckProducers => {
+                "Check that the topic's producers are running, and look in their logs for errors."
+            }
+            Self::RestoreAcls => {
+                "Undo that change with kafka-acls.sh, and restart the clients that gave up. Producers must send the refused records again."
+            }
+            Self::RestartBroker => {
+                "Start the broker again, or look in its log for why it does not join. Stop no other broker until it is back."
+            }
+            Self::CheckAdvertisedAddress => {
+                "Check that the broker is running, and that clients can reach that address. If they cannot, correct its advertised.listeners and restart it."
+            }
+            Self::RestartControllers => {
+                "Start the controllers that are down, and stop no other node until they are back. It takes three controllers to survive the loss of one."
+            }
+            Self::CheckTimestamps => {
+                "Unless somebody deleted the records, make their producers set timestamps in milliseconds, or give the topic message.timestamp.type=LogAppendTime. The removed records must be sent again."
+            }
+            Self::KeepGroupOffsets => {
+                "If the group skipped records, stop its consumers and reset it to its old offset with `kafka-consumer-groups.sh --reset-offsets`, while the log still has them. Keep offsets.retention.minutes above the longest time that a group is stopped."
             }
             Self::AlertOnMirrorLag => {
                 "The primary acknowledges a record before the mirror has copied it. Alert on the mirror's lag. Only a cluster whose acks=all spans two sites avoids the loss."

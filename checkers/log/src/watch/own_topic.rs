@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::coverage::{NotTested, Reason};
 use plimsoll_checkers_core::history::History;
-use plimsoll_checkers_core::history::events::{MemberChange, Membership, ReplicaUnread};
+use plimsoll_checkers_core::history::events::{
+    Activity, MemberChange, Membership, ReplicaUnread, WatchEvent, WatchedChange,
+};
 use plimsoll_checkers_core::statistics::and_list;
 
 use crate::measures::Measures;
@@ -26,7 +28,9 @@ pub(crate) fn not_tested(history: &History, measures: &Measures) -> Vec<NotTeste
 /// running broker does not count, because some clusters let only leaders serve reads.
 fn offline_replicas(history: &History) -> Option<NotTested> {
     let members = history.observations::<Membership>();
+    let may_stop = brokers_that_may_stop(history);
     let last: BTreeMap<_, _> = members
+        .filter(|(_, membership)| !may_stop.contains(&membership.id))
         .map(|(_, membership)| (membership.node, membership.change))
         .collect();
     let is_offline = |node: &String| {
@@ -41,6 +45,20 @@ fn offline_replicas(history: &History) -> Option<NotTested> {
         let nodes = and_list(&Vec::from_iter(nodes));
         Reason::OfflineReplicas { nodes }.into()
     })
+}
+
+/// Returns the ids of the brokers that have stopped with the user's consent.
+fn brokers_that_may_stop(history: &History) -> BTreeSet<i32> {
+    let mut ids = BTreeSet::new();
+    for (_, event) in history.observations::<WatchEvent>() {
+        if let WatchedChange::Stopped(stoppage) = event.change
+            && let Activity::Broker(id) = stoppage.activity
+            && stoppage.is_expected
+        {
+            ids.insert(id);
+        }
+    }
+    ids
 }
 
 #[cfg(test)]

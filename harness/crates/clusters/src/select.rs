@@ -22,7 +22,12 @@ enum Kind {
 /// The options that only some kinds of cluster have.
 const EXCLUSIVE: [(&[Key], &[Kind], &str); 4] = [
     (
-        &[Key::KeepTopic, Key::FaultCommands, Key::DryRun],
+        &[
+            Key::MayStop,
+            Key::KeepTopic,
+            Key::FaultCommands,
+            Key::DryRun,
+        ],
         &[Kind::Existing],
         "it requires `plimsoll watch`",
     ),

@@ -4,7 +4,7 @@
 //! servers, so they keep working when brokers restart or change their addresses.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use plimsoll_checkers::history::error_code::{self, UNKNOWN_TOPIC_OR_PARTITION};
@@ -20,7 +20,6 @@ use crate::messages::{BrokerMetadata, ClusterMetadata, Metadata, Request, Respon
 
 /// The metadata of all topics can be large.
 pub(crate) const ALL_TOPICS_TIMEOUT: Duration = Duration::from_secs(15);
-const DELETE_LIMIT: Duration = Duration::from_secs(30);
 const DELETE_BACKOFF: Duration = Duration::from_millis(500);
 const NEVER_DELETED: [i16; 3] = [
     error_code::TOPIC_AUTHORIZATION_FAILED,
@@ -205,13 +204,13 @@ impl RemoteCluster {
     /// controller can. Signals do not interrupt this.
     ///
     /// # Errors
-    /// If the cluster refuses, or does not confirm the deletion in time.
-    pub fn delete_topic(&self, name: &str) -> Result<()> {
-        let started = Instant::now();
+    /// If the cluster refuses, or does not confirm the deletion within `limit`.
+    pub fn delete_topic(&self, name: &str, limit: Duration) -> Result<()> {
         let mut endpoints = self.endpoints();
-        block_on(async {
+        let mut last_error = "no controller responded in time".to_owned();
+        let attempts = async {
             loop {
-                let error = match self.call_any(&endpoints, &Request::DeleteTopic, name).await {
+                last_error = match self.call_any(&endpoints, &Request::DeleteTopic, name).await {
                     Ok(Response::TopicDeleted {
                         code: 0 | UNKNOWN_TOPIC_OR_PARTITION,
                     }) => return Ok(()),
@@ -223,19 +222,22 @@ impl RemoteCluster {
                     Err(error @ TransportError::Connection(_)) => error.to_string(),
                     Err(error) => bail!("{error}"),
                 };
-                if started.elapsed() > DELETE_LIMIT {
-                    bail!(error);
-                }
                 endpoints.rotate_left(1);
                 tokio::time::sleep(DELETE_BACKOFF).await;
             }
-        })
+        };
+        let result = block_on(async { Ok(tokio::time::timeout(limit, attempts).await) })?;
+        result.unwrap_or_else(|_| Err(anyhow!(last_error)))
     }
 
-    /// Returns the known brokers, followed by the other bootstrap servers.
+    /// Returns the known brokers, those that respond first, followed by the other bootstrap servers.
     fn endpoints(&self) -> Vec<Endpoint> {
-        let brokers = self.directory.brokers().into_iter();
-        let mut endpoints = Vec::from_iter(brokers.filter_map(|broker| broker.endpoint));
+        let mut brokers = Vec::from_iter(self.directory.brokers().into_iter().enumerate());
+        brokers.sort_by_key(|(node, _)| !self.directory.responds(*node));
+        let endpoints = brokers
+            .into_iter()
+            .filter_map(|(_, broker)| broker.endpoint);
+        let mut endpoints = Vec::from_iter(endpoints);
         let mut others = self.bootstrap.endpoints.clone();
         others.retain(|endpoint| !endpoints.contains(endpoint));
         endpoints.extend(others);

@@ -10,8 +10,8 @@ use plimsoll_console::Screen;
 use plimsoll_console::say;
 use plimsoll_console::text::join;
 use plimsoll_engine::disk_evidence::DiskEvidence;
-use plimsoll_engine::exit::Exit;
-use plimsoll_engine::journal::{read_history, replace_header};
+use plimsoll_engine::exit::{Exit, error_chain};
+use plimsoll_engine::journal::{read_history_with, replace_header};
 use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::runner::real::stop;
 use plimsoll_report::{Outcome, RunMeta, RunReport};
@@ -35,7 +35,7 @@ pub fn conclude(
     if let Some(failure) = result.failure {
         return Err(failure.into());
     }
-    closed?;
+    let unwritten = closed?;
     let dir = run.record.dir.path().display().to_string();
     if result.aborted {
         return Ok(stop::report_abort(&dir));
@@ -47,13 +47,13 @@ pub fn conclude(
         // If the handlers cannot be installed, the check still runs to completion.
         let _ = stop::handle_signals_during_check(result.stopped, dir);
     }
-    let can_stream = custom.is_empty() && result.violation.is_none();
+    let can_stream = custom.is_empty() && result.violation.is_none() && unwritten.is_empty();
     if can_stream && let Some((history, verdict)) = check_if_large(run) {
         // The disk evidence is as large as the log, and its analysis needs the client operations.
         let meta = meta_without_disks(run, &history);
         return publish(run, &history, verdict.into(), meta, deliver);
     }
-    let history = read_history(&run.record.dir.journal())?;
+    let history = read_history_with(&run.record.dir.journal(), &unwritten)?;
     let checkers = Vec::from_iter(result.session.checkers().into_iter().chain(custom));
     let mut verdict = plimsoll_checkers::check_all(&checkers, &history)?;
     verdict.set_seed(Some(run.effective.seed));
@@ -85,24 +85,15 @@ fn publish(
     deliver: Deliver<'_>,
 ) -> anyhow::Result<Exit> {
     let mut report = RunReport::new(history, verdict, meta);
-    report.write(run.record.dir.path())?;
-    let verdict = report.verdict();
-    run.record
-        .dir
-        .compress_journal()
-        .context("compressing the journal")?;
-    if verdict.valid() == Validity::Valid {
-        run.record
-            .dir
-            .remove_node_data(&run.cluster.system.description.data);
-        if verdict.anomaly_counts().is_empty() {
-            DiskEvidence::remove(run.record.dir.path());
+    match save(run, &mut report) {
+        // The maintenance under a watch cannot be repeated, so its result must not depend on the disk.
+        Err(error) if run.cluster.capabilities.is_shared => {
+            let error = error_chain(&error);
+            say!("plimsoll: the result is printed below, but its files are incomplete: {error}");
         }
+        saved => saved?,
     }
-    run.record
-        .dir
-        .seal()
-        .context("writing the run's manifest")?;
+    let verdict = report.verdict();
     deliver(history, &report)?;
     let text = |screen| match run.options.format {
         Format::Full => report.terminal(screen),
@@ -120,6 +111,21 @@ fn publish(
     }
     let is_interrupted = report.outcome() == Outcome::Incomplete;
     Ok(Exit::from_validity(verdict.valid()).unless_interrupted(is_interrupted))
+}
+
+/// Writes the reports, and seals the run directory.
+fn save(run: Run<'_>, report: &mut RunReport<'_>) -> anyhow::Result<()> {
+    let dir = &run.record.dir;
+    report.write(dir.path())?;
+    dir.compress_journal().context("compressing the journal")?;
+    let verdict = report.verdict();
+    if verdict.valid() == Validity::Valid {
+        dir.remove_node_data(&run.cluster.system.description.data);
+        if verdict.anomaly_counts().is_empty() {
+            DiskEvidence::remove(dir.path());
+        }
+    }
+    dir.seal().context("writing the run's manifest")
 }
 
 fn most_common_send_error(history: &History) -> Option<&str> {

@@ -48,7 +48,11 @@ impl Executor<'_> {
         write_test_files(Run::new(&effective, info, &record))?;
 
         let outcome = self.record_history(&mut effective, &record, workload);
-        let activity = Activity::start("stopping the cluster");
+        let activity = Activity::start(if self.is_shared() {
+            "finishing the watch"
+        } else {
+            "stopping the cluster"
+        });
         let saved = self.cluster.save_evidence(&effective, &record.dir);
         // The check can take long, so nothing should still be running.
         let stopped = (number == self.job.tests.len()).then(|| self.cluster.stop());
@@ -76,6 +80,11 @@ impl Executor<'_> {
         });
         let exit = concluded.map_err(|error| report_failure(run, error))?;
         stopped.transpose().map(|_| exit)
+    }
+
+    /// Returns whether the cluster has other users, and so is neither started nor stopped.
+    fn is_shared(&self) -> bool {
+        self.cluster.info().capabilities.is_shared
     }
 
     /// Chooses the seed, and adapts the options to the cluster and the client library.
@@ -121,15 +130,24 @@ impl Executor<'_> {
         workload: WorkloadFactory,
     ) -> anyhow::Result<RunOutcome> {
         let start = Instant::now();
-        let starting = Activity::start("starting the cluster");
+        let starting = Activity::start(if self.is_shared() {
+            "creating the probe topic"
+        } else {
+            "starting the cluster"
+        });
         self.cluster.start(effective, &record.dir)?;
         let run = Run::new(effective, self.cluster.info(), record);
         // The cluster has now reported its configuration.
         write_test_files(run)?;
         let workload = workload(run)?;
         let header = header(run, workload.session.as_ref());
-        let recorder =
-            Recorder::create(&record.dir.journal(), &header).context("opening the journal")?;
+        // The maintenance under a watch cannot be repeated, so a full disk must not end it.
+        let recorder = if self.is_shared() {
+            Recorder::create_with_reserve(&record.dir.journal(), &header)
+        } else {
+            Recorder::create(&record.dir.journal(), &header)
+        };
+        let recorder = recorder.context("opening the journal")?;
         drop(starting);
         let execution = Execution {
             workload,

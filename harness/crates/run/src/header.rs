@@ -188,8 +188,14 @@ pub fn write_test_files(run: Run<'_>) -> anyhow::Result<()> {
         .dir
         .write_json("test.json", &test)
         .context("writing test.json")?;
+    // A watch ignores most options of the top level.
+    let table = if run.cluster.capabilities.is_shared {
+        "[watch]\n"
+    } else {
+        ""
+    };
     let config = format!(
-        "# To repeat this run from the same working directory: {} {} --config THIS_FILE\n{}",
+        "# To repeat this run from the same working directory: {} {} --config THIS_FILE\n{table}{}",
         Invocation::current().program,
         given.subcommand(),
         given

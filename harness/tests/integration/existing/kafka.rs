@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::path::Path;
 use std::process::Command;
 
 use nix::sys::signal::Signal;
@@ -25,6 +26,10 @@ impl Kafka {
         let kafka = Kafka(TempDir::new().unwrap());
         kafka.control(&format!("start {brokers} {settings}"));
         kafka
+    }
+
+    pub fn path(&self) -> &Path {
+        self.0.path()
     }
 
     pub fn script(&self) -> Command {

@@ -1,6 +1,7 @@
 //! Watches Apache Kafka while other clients use it, and the test plays the operator.
 
 use std::process::Child;
+use std::time::Instant;
 
 use nix::sys::signal::Signal;
 use serde_json::{Value, json};
@@ -9,7 +10,7 @@ use super::kafka::Kafka;
 use super::run::Run;
 use crate::prerequisites::require_java;
 
-const SETTINGS: &str = "default.replication.factor=3 min.insync.replicas=2 auto.create.topics.enable=false \
+pub const SETTINGS: &str = "default.replication.factor=3 min.insync.replicas=2 auto.create.topics.enable=false \
     offsets.topic.num.partitions=3 group.initial.rebalance.delay.ms=0 log.retention.check.interval.ms=1000 \
     log.initial.task.delay.ms=1000";
 
@@ -18,7 +19,7 @@ fn watch(kafka: &Kafka, name: &str) -> Run {
     kafka.watch_with(name, &format!("--bootstrap-server {bootstrap} --rate 20"))
 }
 
-fn admin(kafka: &Kafka, commands: &[&str]) {
+pub fn admin(kafka: &Kafka, commands: &[&str]) {
     kafka.control(&format!("admin {}", commands.join(" then ")));
 }
 
@@ -30,7 +31,7 @@ fn spawn(kafka: &Kafka, command: &str) -> Child {
 }
 
 #[track_caller]
-fn wait_for_warnings(run: &Run, warnings: &[&str]) {
+pub fn wait_for_warnings(run: &Run, warnings: &[&str]) {
     for warning in warnings {
         run.wait_for(warning, || run.printed().contains(warning));
     }
@@ -38,10 +39,15 @@ fn wait_for_warnings(run: &Run, warnings: &[&str]) {
 
 /// Ends the watch, and returns its verdict if that has the exit `code` and the report has all `parts`.
 #[track_caller]
-fn finish(mut run: Run, code: i32, parts: &[&str]) -> Value {
+pub fn finish(mut run: Run, code: i32, parts: &[&str]) -> Value {
     run.signal(Signal::SIGINT);
+    let stopped = Instant::now();
     let verdict = run.finish(code);
-    println!("{}", run.printed());
+    println!(
+        "{}\nThe report took {:.1?}.",
+        run.printed(),
+        stopped.elapsed()
+    );
     let output = Vec::from_iter(run.printed().split_whitespace()).join(" ");
     for part in parts {
         assert!(output.contains(part), "{part}: {output}");

@@ -1,5 +1,7 @@
 //! Watches a cluster without injecting faults.
 
+use std::process::Command;
+
 use nix::sys::signal::Signal;
 
 use super::cluster::{Cluster, SPARE};
@@ -37,7 +39,7 @@ fn follows_brokers_that_join_move_and_leave() {
     }
     assert_eq!(verdict["stopped"], serde_json::Value::Null);
     let output = Vec::from_iter(output.split_whitespace()).join(" ");
-    assert!(output.contains("n0 stayed offline"), "{output}");
+    assert!(output.contains("can no longer reach broker n0"), "{output}");
     assert!(
         output.contains("3 replicas on n0 (the broker is offline)"),
         "{output}"
@@ -71,6 +73,53 @@ fn an_uneventful_watch_is_inconclusive_and_no_other_topic_is_touched() {
         printed(&output)
     );
     cluster.wait_for_topics(&["orders"]);
+}
+
+#[test]
+fn a_watch_takes_no_test_options_from_the_top_level_of_the_config_file() {
+    let cluster = Cluster::start();
+    let config = "topic = 'orders'\nrate = 5000\n[watch]\nfaults = 'none'\ntime-limit = '500ms'\n";
+    std::fs::write(cluster.path().join("plimsoll.toml"), config).unwrap();
+    let output = cluster.test("").output().unwrap();
+    assert_exit_code(&output, 0);
+    let text = printed(&output);
+    assert!(
+        text.contains("`watch` ignores these options of that file: topic, rate"),
+        "{text}"
+    );
+    cluster.wait_for_topics(&[]);
+
+    // The file that a watch leaves still repeats it.
+    let output = cluster
+        .command("watch --config results/latest/plimsoll.toml")
+        .output()
+        .unwrap();
+    assert_exit_code(&output, 0);
+    assert!(
+        !printed(&output).contains("ignores"),
+        "{}",
+        printed(&output)
+    );
+}
+
+#[test]
+fn a_watch_prints_its_result_although_the_disk_has_filled_up() {
+    let cluster = Cluster::start();
+    let watch = cluster.test("--faults none --rate 500 --time-limit 5s --out small");
+    let fill = "mkdir small && mount -t tmpfs -o size=64k none small && exec \"$@\"";
+    let output = Command::new("unshare")
+        .args(["--map-root-user", "--mount", "sh", "-c", fill, "sh"])
+        .arg(watch.get_program())
+        .args(watch.get_args())
+        .current_dir(cluster.path())
+        .output()
+        .unwrap();
+    assert_exit_code(&output, 0);
+    let text = printed(&output);
+    for part in ["keeping it in memory", "its files are incomplete", "PASSED"] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+    cluster.wait_for_topics(&[]);
 }
 
 #[test]

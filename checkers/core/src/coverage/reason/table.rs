@@ -103,6 +103,9 @@ reasons! {
     OfflineReplicas { nodes: String }
         => "{nodes} stayed offline, so some replicas were not checked",
         fix "Watch until every broker has returned, or its replicas have been reassigned";
+    StoppedDuringWatch { evidence: String, names: String }
+        => "{evidence}",
+        fix "If this was intended, pass --may-stop {names} to the next watch";
     WatchEndedEarly
         => "the watch ended before its final check of the other topics",
         fix "End it with one Ctrl-C, and wait for the report";

@@ -13,6 +13,8 @@ pub enum Property {
     UnrelatedToLoss,
     /// It can be a client's correct wait for a new leader of the partition.
     WaitsForLeader,
+    /// It is something that stopped during a watch, perhaps because an operator meant it to.
+    Stoppage,
 
     // Whether another finding explains it.
     /// It follows when the logs of two replicas no longer match.

@@ -5,7 +5,7 @@ use strum::{EnumString, IntoStaticStr};
 use super::Property::{
     AboutProgress, AboutStoredData, Configurable, CountedInSummary, FollowsDivergence,
     FollowsMisplacedRecord, Immediate, NeedsStrict, NoRecovery, RefutesConvergence,
-    RefutesEveryOrder, Unconsumed, UnrelatedToLoss, WaitsForLeader, WithoutRecord,
+    RefutesEveryOrder, Stoppage, Unconsumed, UnrelatedToLoss, WaitsForLeader, WithoutRecord,
 };
 use super::{Effect, Row};
 use crate::table::table;
@@ -193,23 +193,53 @@ table! {
                 .effect(Effect::Loss)
                 .seen("A group was moved past unread records of {topics}.")
                 .suspected("A group may have been moved past unread records of {topics}.");
+            /// A group lost its offset, and its next commit was at the end of the log.
+            RestartWithoutOffset
+                .suspected("A group returned without its offsets, and skipped records of {topics}, unless its consumers have auto.offset.reset=earliest. In that case it read the whole log again.");
             /// Records were written to a new partition before a group was assigned it.
             LateAssignment
                 .suspected("A group may have skipped the start of new partitions of {topics}. Check its consumers' auto.offset.reset: they skip these records with latest, which is the default, and read them with earliest.");
+            /// The controllers had no majority at the end of a watch.
+            LostQuorum
+                .effect(Effect::Outage)
+                .properties(&[Stoppage])
+                .seen("The controllers no longer have a majority, so the cluster cannot replace a broker that fails.");
+            /// A broker could not be reached at the end of a watch.
+            StoppedBroker
+                .effect(Effect::Outage)
+                .properties(&[Stoppage])
+                .seen("The watch can no longer reach {topics}.");
             /// A partition of another topic could not take writes.
             WriteOutage
                 .effect(Effect::Outage)
                 .seen("No writes were possible to {topics}.")
                 .suspected("No writes were possible from the watch's machine to {topics}.");
-            /// A topic stopped getting records when it was changed to accept less.
-            RefusedWrites
+            /// A topic that was being written got no more records.
+            StoppedWrites
                 .effect(Effect::Outage)
-                .suspected("A change of settings may have stopped the writes to {topics}.");
+                .properties(&[Stoppage])
+                .seen("Writes have stopped in {topics}.");
+            /// A group that was reading had no members at the end of a watch, although records were waiting.
+            StoppedGroup
+                .effect(Effect::Outage)
+                .properties(&[Stoppage])
+                .seen("A group has lost its consumers, and no longer reads {topics}.");
             /// A group with members stopped committing, although records were waiting.
             StalledGroup
                 .effect(Effect::Outage)
+                .properties(&[Stoppage])
                 .seen("An open transaction keeps a group from reading {topics}.")
                 .suspected("A group has stopped committing, and may be stuck, in {topics}.");
+            /// A group that was keeping up fell further and further behind.
+            LaggingGroup
+                .effect(Effect::Outage)
+                .properties(&[Stoppage])
+                .seen("A group no longer keeps up with {topics}.");
+            /// A controller no longer copied the metadata log at the end of a watch.
+            StoppedController
+                .effect(Effect::Outage)
+                .properties(&[Stoppage])
+                .seen("The controllers still have a majority, but have lost {topics}.");
             /// A group was moved back.
             BackwardReset
                 .effect(Effect::Duplicates)

@@ -2,6 +2,7 @@
 //!
 //! Text fields such as `detail`, `proof` and `reason` are for display. No logic may depend on them.
 
+mod acl;
 mod changing_topics;
 mod cluster;
 mod fault;
@@ -9,12 +10,14 @@ mod missing_feature;
 mod other_topics;
 mod progress;
 mod proxy;
+mod stoppage;
 #[cfg(test)]
 mod tests;
 mod topic;
 
 use serde::Deserialize;
 
+pub use acl::*;
 pub use changing_topics::*;
 pub use cluster::*;
 pub use fault::*;
@@ -22,6 +25,7 @@ pub use missing_feature::*;
 pub use other_topics::*;
 pub use progress::*;
 pub use proxy::*;
+pub use stoppage::*;
 pub use topic::*;
 
 use super::error::OpError;

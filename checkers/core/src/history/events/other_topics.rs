@@ -8,17 +8,19 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
+use super::acl::AclChange;
+use super::stoppage::{Activity, RecentChange, Stoppage};
 use super::topic::{SettingChange, TopicConfig};
 
 /// The most names that a [`NameList`] keeps.
 const NAMES_MAX: usize = 1000;
 
-/// A poll of a topic, or of one of its partitions, that needs an explanation.
+/// A poll of the cluster, of a topic or of one of its partitions that needs an explanation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WatchEvent {
     /// The time of the poll, in nanoseconds since the start of the run.
     pub seen_ns: u64,
-    /// The topic's name.
+    /// The topic's name. It is empty if the event is about a node or an ACL.
     pub topic: String,
     /// The topic's id (KIP-516), if the brokers report one.
     pub topic_id: Option<String>,
@@ -28,6 +30,9 @@ pub struct WatchEvent {
     pub config: TopicConfig,
     /// What the poll showed.
     pub change: WatchedChange,
+    /// The change that came just before, if one can explain this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub likely_cause: Option<RecentChange>,
 }
 
 /// What a poll showed.
@@ -59,11 +64,12 @@ pub enum WatchedChange {
         /// The number of offsets in its logs.
         records: u64,
     },
-    /// The topic has got no records since it was changed to accept less, although it did before.
-    WritesStopped {
-        /// The settings before the change.
-        earlier: TopicConfig,
-    },
+    /// Something has stopped working. A later event about the same activity replaces this one.
+    Stopped(Stoppage),
+    /// It works again.
+    Resumed(Activity),
+    /// An ACL was added or removed.
+    Acl(AclChange),
     /// A group's place in the partition changed in another way than by reading.
     Group {
         /// The group's id.
@@ -128,6 +134,8 @@ pub enum OffsetChange {
         offsets: Range<i64>,
         /// Whether its consumers can have read these records nevertheless.
         consumers: ConsumerState,
+        /// The greatest age that the newest of these records can have had, if it was written during the watch.
+        age_ns_max: Option<u64>,
     },
     /// It moved over these offsets while the group had no consumer.
     MovedAhead(Range<i64>),
@@ -137,13 +145,10 @@ pub enum OffsetChange {
     MovedBack(Rewind),
     /// The last move over exactly these offsets has been reversed, before it had any effect.
     Undone(Range<i64>),
-    /// It stands still although the group has members and records to read. A later event about the
-    /// same stall replaces this one.
-    Stalled(GroupStall),
-    /// The stall is over, because the group has committed again or has no members.
-    Resumed,
     /// It no longer exists. The range is from the last offset to the high watermark.
     Removed(Range<i64>),
+    /// The group has an offset again. This replaces the event about its removal.
+    Restarted(Restart),
     /// It was in the log, and is now above a high watermark that was read after it.
     BeyondEnd {
         /// The committed offset.
@@ -168,15 +173,18 @@ pub struct Rewind {
     pub had_consumers: bool,
 }
 
-/// A period in which a group with members has committed nothing.
+/// Where a group has gone on after its offset was removed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct GroupStall {
-    /// From its offset to the high watermark.
-    pub offsets: Range<i64>,
-    /// The time from the first poll of the period to the last.
-    pub duration_ns: u64,
-    /// The last stable offset, if the group has reached it and it is below the high watermark.
-    pub open_transaction: Option<i64>,
+#[serde(rename_all = "kebab-case")]
+pub enum Restart {
+    /// At that offset, which somebody has restored.
+    Restored,
+    /// At the start of the log, so it reads these offsets again.
+    Repeated(Range<i64>),
+    /// At the end of the log, so it has skipped these offsets.
+    Skipped(Range<i64>),
+    /// After these offsets. It has skipped them, unless it read the whole log before its first commit.
+    SkippedOrRepeated(Range<i64>),
 }
 
 /// Where a group starts to read a partition that got records before any member was assigned it.
@@ -382,6 +390,8 @@ pub struct TopicsFollowed {
     pub partitions: u64,
     /// The number of groups whose offsets were read, or `None` if no broker listed its groups.
     pub groups: Option<u64>,
+    /// Whether the controllers had a majority in the last poll, or `None` if they never responded.
+    pub has_quorum: Option<bool>,
     /// The number of times that another replica became leader.
     pub elections: u64,
     /// The number of those whose winner was last seen outside the ISR, but may have joined it since.
@@ -406,7 +416,7 @@ pub struct TopicsFollowed {
     pub moved_groups: NameList,
     /// The groups that left records waiting at the end, but may only be stopped or commit rarely.
     pub silent_groups: NameList,
-    /// The topics that got records steadily, and none toward the end.
+    /// The topics that got no records toward the end, but may only be written now and then.
     pub silent_topics: NameList,
 }
 

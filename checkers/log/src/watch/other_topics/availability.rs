@@ -1,13 +1,12 @@
-//! `write-outage`, `refused-writes` and `fragile-topic`: a topic takes no writes, or will not in a restart.
+//! `write-outage` and `fragile-topic`: a topic takes no writes, or will not in a restart.
 
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Permitted, Recommendation};
 use plimsoll_checkers_core::history::events::{
-    Fragility, TopicConfig, TopicShape, WatchEvent, WriteObstacle, WriteOutage,
+    Fragility, TopicShape, WatchEvent, WriteObstacle, WriteOutage,
 };
 use plimsoll_checkers_core::statistics::seconds;
 
-use super::removal::list_changes;
 use super::{Accuracy, Amount, Assessment, key};
 
 pub(super) fn outage(event: &WatchEvent, outage: &WriteOutage) -> Assessment {
@@ -82,18 +81,6 @@ fn explain(outage: &WriteOutage) -> (String, Option<Recommendation>) {
             }),
         ),
     }
-}
-
-/// Only a producer sees that a leader refuses its record.
-pub(super) fn refused(event: &WatchEvent, earlier: &TopicConfig) -> Assessment {
-    let clause = format!(
-        "{} had got no records since a change of {}",
-        event.topic,
-        list_changes(&earlier.changes(&event.config))
-    );
-    let evidence = "The topic stopped getting records when it was changed to refuse large ones, or those without a key. Check whether its producers report errors.";
-    let recommendation = Recommendation::RestoreTopicSettings;
-    Assessment::permitted(Anomaly::RefusedWrites, clause, evidence, recommendation).unconfirmed()
 }
 
 /// Returns a finding if the topic could survive a restart before the change, and no longer can.

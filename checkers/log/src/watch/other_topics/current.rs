@@ -6,7 +6,9 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::history::History;
-use plimsoll_checkers_core::history::events::{OffsetChange, Rewind, WatchEvent, WatchedChange};
+use plimsoll_checkers_core::history::events::{
+    Activity, OffsetChange, Rewind, WatchEvent, WatchedChange,
+};
 
 /// What several events about one partition or topic can have in common.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -16,7 +18,9 @@ enum Subject {
     Absence,
     /// Where this group starts a new partition.
     Start(String),
-    Stall(String),
+    Stoppage(Activity),
+    /// The removal of this group's offset, which its restart replaces.
+    Removal(String),
     /// This group's move over a range of offsets.
     Move(String, i64, i64),
 }
@@ -32,15 +36,23 @@ pub(super) fn current_events(history: &History) -> Vec<WatchEvent> {
         };
         let is_current = match &event.change {
             WatchedChange::Outage(outage) => later.insert(key(Subject::Outage(outage.from_ns))),
+            WatchedChange::Stopped(stoppage) => {
+                later.insert(key(Subject::Stoppage(stoppage.activity.clone())))
+            }
+            WatchedChange::Resumed(activity) => {
+                later.insert(key(Subject::Stoppage(activity.clone())))
+            }
             WatchedChange::Returned => later.insert(key(Subject::Absence)),
             WatchedChange::Gone(_) => !later.contains(&key(Subject::Absence)),
             WatchedChange::Group { group, change } => {
                 let group = group.clone();
                 match change {
                     OffsetChange::NewPartition(_) => later.insert(key(Subject::Start(group))),
-                    OffsetChange::Stalled(_) | OffsetChange::Resumed => {
-                        later.insert(key(Subject::Stall(group)))
+                    OffsetChange::Restarted(_) => {
+                        later.insert(key(Subject::Removal(group)));
+                        true
                     }
+                    OffsetChange::Removed(_) => !later.remove(&key(Subject::Removal(group))),
                     OffsetChange::Undone(offsets) => {
                         later.insert(key(Subject::Move(group, offsets.start, offsets.end)))
                     }

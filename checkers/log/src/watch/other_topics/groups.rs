@@ -1,12 +1,11 @@
-//! What it means when a group's place in a partition changes in another way than by reading, or
-//! does not change at all.
+//! What it means when a group's place in a partition changes in another way than by reading.
 
 use std::ops::Range;
 
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Permitted, Recommendation};
 use plimsoll_checkers_core::history::events::{
-    ConsumerState, GroupStall, OffsetChange, PartitionStart, Rewind, WatchEvent,
+    ConsumerState, OffsetChange, PartitionStart, Restart, Rewind, WatchEvent,
 };
 use plimsoll_checkers_core::statistics::{seconds, with_separators};
 
@@ -18,14 +17,23 @@ const NO_MEMBERS: &str =
 
 pub(super) fn assess(event: &WatchEvent, group: &str, change: &OffsetChange) -> Option<Assessment> {
     let assessment = match change {
-        OffsetChange::Overtaken { offsets, consumers } => {
-            overtaken(event, group, offsets, *consumers)
+        OffsetChange::Overtaken {
+            offsets,
+            consumers,
+            age_ns_max,
+        } => {
+            let mut found = overtaken(event, group, offsets, *consumers);
+            if let Some(evidence) = age_ns_max.and_then(|age_ns| too_young(event, age_ns)) {
+                found.cause.evidence = evidence;
+                found.recommendation = Some(Recommendation::CheckTimestamps);
+            }
+            found.given(*consumers)
         }
         OffsetChange::MovedAhead(offsets) => moved_ahead(event, group, offsets),
         OffsetChange::MayHaveMovedAhead(offsets) => may_have_moved_ahead(event, group, offsets),
         OffsetChange::MovedBack(rewind) => moved_back(event, group, rewind),
-        OffsetChange::Stalled(stall) => stalled(event, group, stall),
-        OffsetChange::Undone(_) | OffsetChange::Resumed => return None,
+        OffsetChange::Undone(_) => return None,
+        OffsetChange::Restarted(restart) => restarted(event, group, restart)?,
         OffsetChange::Removed(unread) => removed(event, group, unread),
         OffsetChange::BeyondEnd { offset, end } => beyond_end(event, group, *offset, *end),
         OffsetChange::Compactable(backlog) => compactable(event, group, backlog.records),
@@ -65,7 +73,22 @@ fn overtaken(
     let mut found = Assessment::permitted(Anomaly::UnreadRecords, clause, evidence, recommendation);
     found.cause.kind = CauseKind::LogStartMoved;
     (found.offset, found.amount) = (Some(offsets.start), amount);
-    found.given(consumers)
+    found
+}
+
+/// Returns the evidence that records were removed long before the topic's retention allows it, if they were.
+fn too_young(event: &WatchEvent, age_ns_max: u64) -> Option<String> {
+    let retention_ms = u64::try_from(event.config.retention_ms?).ok()?;
+    let has_size_limit = event.config.retention_bytes? >= 0;
+    // The factor allows for a producer that buffers its records, and for clocks that differ.
+    let is_too_young = age_ns_max / 1_000_000 < retention_ms / 2;
+    if has_size_limit || !is_too_young || event.likely_cause.is_some() {
+        return None;
+    }
+    Some(format!(
+        "Records were removed within {} of being written, although the topic has retention.ms={retention_ms}. Retention goes by the timestamps that producers set, so those are far in the past, as when they are in seconds, or else somebody used DeleteRecords.",
+        seconds(age_ns_max)
+    ))
 }
 
 /// Assesses a topic that became compacted while `group` was behind. The lag does not bound the
@@ -143,36 +166,6 @@ fn moved_back(event: &WatchEvent, group: &str, rewind: &Rewind) -> Assessment {
     }
 }
 
-fn stalled(event: &WatchEvent, group: &str, stall: &GroupStall) -> Assessment {
-    let amount = Amount::of_offsets(&stall.offsets, Accuracy::Exact, &event.config);
-    let clause = format!(
-        "group {group} had committed nothing in {} for at least {}, with {} waiting",
-        key(event),
-        seconds(stall.duration_ns),
-        amount.records()
-    );
-    let (evidence, recommendation) = match stall.open_transaction {
-        Some(offset) => (
-            format!(
-                "A transaction has been open since offset {offset}, and a consumer with isolation.level=read_committed cannot read past it."
-            ),
-            Recommendation::AbortTransaction,
-        ),
-        None => (
-            "The group has members, and committed more often before. Its consumers are stuck or throttled, or they read without committing.".to_owned(),
-            Recommendation::CheckConsumers,
-        ),
-    };
-    let mut found = Assessment::permitted(Anomaly::StalledGroup, clause, evidence, recommendation);
-    (found.offset, found.amount) = (Some(stall.offsets.start), amount);
-    if stall.open_transaction.is_some() {
-        found.cause.component = Component::Application;
-        return found;
-    }
-    found.cause.component = Component::Unknown;
-    found.unconfirmed()
-}
-
 fn removed(event: &WatchEvent, group: &str, unread: &Range<i64>) -> Assessment {
     let amount = Amount::of_offsets(unread, Accuracy::Exact, &event.config);
     let clause = format!(
@@ -188,6 +181,52 @@ fn removed(event: &WatchEvent, group: &str, unread: &Range<i64>) -> Assessment {
         amount,
         ..Assessment::permitted(Anomaly::RemovedOffset, clause, evidence, recommendation)
     }
+}
+
+/// Assesses what has come of the warning about a removed offset.
+fn restarted(event: &WatchEvent, group: &str, restart: &Restart) -> Option<Assessment> {
+    let (anomaly, offsets, accuracy, outcome, evidence) = match restart {
+        Restart::Restored => return None,
+        Restart::Repeated(offsets) => (
+            Anomaly::BackwardReset,
+            offsets,
+            Accuracy::Exact,
+            "repeats",
+            "It went on at the start of the log, as it does with auto.offset.reset=earliest.",
+        ),
+        Restart::Skipped(offsets) => (
+            Anomaly::ForwardReset,
+            offsets,
+            Accuracy::Exact,
+            "has skipped",
+            "It went on at the end of the log, as it does with auto.offset.reset=latest.",
+        ),
+        Restart::SkippedOrRepeated(offsets) => (
+            Anomaly::RestartWithoutOffset,
+            offsets,
+            Accuracy::AtLeast,
+            "has probably skipped",
+            "Its next commit was at the end of the log. With auto.offset.reset=latest, which is the default, it started there. The brokers do not know that setting.",
+        ),
+    };
+    let offset = if anomaly == Anomaly::BackwardReset {
+        offsets.end
+    } else {
+        offsets.start
+    };
+    let amount = Amount::of_offsets(offsets, accuracy, &event.config);
+    let (key, records) = (key(event), amount.records());
+    let clause =
+        format!("group {group} had returned to {key} without its offset, and {outcome} {records}");
+    let evidence =
+        format!("The group's offset {offset} of {key} had expired or been deleted. {evidence}");
+    let mut found =
+        Assessment::permitted(anomaly, clause, evidence, Recommendation::KeepGroupOffsets);
+    (found.offset, found.amount) = (Some(offset), amount);
+    if anomaly == Anomaly::RestartWithoutOffset {
+        return Some(found.unconfirmed());
+    }
+    Some(found)
 }
 
 fn beyond_end(event: &WatchEvent, group: &str, offset: i64, end: i64) -> Assessment {

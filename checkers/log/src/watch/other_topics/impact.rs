@@ -3,18 +3,18 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use plimsoll_checkers_core::finding::Anomaly;
+use plimsoll_checkers_core::finding::{Anomaly, Property};
 use plimsoll_checkers_core::history::events::{NameList, WatchEvent};
 use serde::Serialize;
 
-use super::{Amount, Assessment, first_names, severity};
+use super::{Amount, Assessment, first_names, severity, subject};
 
 /// All findings of one anomaly in one topic, and for one group if they concern a group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Impact {
     /// What happened.
     pub anomaly: Anomaly,
-    /// The topic's name.
+    /// The topic's name, or the node that has stopped.
     pub topic: String,
     /// The group's id.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -35,13 +35,13 @@ fn has_no_figure(amount: &Amount) -> bool {
 pub(super) fn add_up(assessed: &[(&WatchEvent, Assessment)]) -> Vec<Impact> {
     let mut amounts: BTreeMap<_, BTreeMap<Option<i32>, Amount>> = BTreeMap::new();
     for (event, found) in assessed {
-        let subject = (
+        let key = (
             found.anomaly,
             found.is_unconfirmed,
-            &event.topic,
+            subject(event),
             &found.group,
         );
-        let partitions = amounts.entry(subject).or_default();
+        let partitions = amounts.entry(key).or_default();
         let amount = partitions.entry(event.partition).or_default();
         *amount = amount.plus(found.amount);
     }
@@ -55,7 +55,7 @@ pub(super) fn add_up(assessed: &[(&WatchEvent, Assessment)]) -> Vec<Impact> {
         };
         impacts.push(Impact {
             anomaly,
-            topic: topic.clone(),
+            topic,
             group: group.clone(),
             amount: amount.unwrap_or_default(),
             is_unconfirmed,
@@ -92,7 +92,9 @@ impl Impact {
             details.push(match self.anomaly {
                 Anomaly::WriteOutage => self.amount.duration(),
                 Anomaly::RemovedOffset => format!("{} unread", self.amount.records()),
-                Anomaly::StalledGroup => format!("{} waiting", self.amount.records()),
+                _ if self.anomaly.has(Property::Stoppage) => {
+                    format!("{} waiting", self.amount.records())
+                }
                 _ => self.amount.records(),
             });
         }

@@ -4,12 +4,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::history::events::{
-    Fragility, OffsetChange, PartitionStart, TopicsFollowed, WatchEvent, WatchedChange,
+    Fragility, OffsetChange, PartitionStart, Restart, TopicsFollowed, WatchEvent, WatchedChange,
 };
 
 use super::availability::recommend;
 use super::removal::list_changes;
-use super::{assess_all, first_names, key, timed};
+use super::{assess_all, first_names, key, stoppage, subject, timed};
 
 /// Returns a warning for each reason why some topics cannot take writes while one broker restarts.
 pub fn restart_warnings(followed: &TopicsFollowed) -> Vec<String> {
@@ -56,6 +56,12 @@ pub fn describe_change(event: &WatchEvent) -> Option<String> {
             format!("an ACL no longer let the watch describe {topic}, so it is not checked")
         }
         WatchedChange::Returned => format!("{topic} was visible again, and had not been deleted"),
+        WatchedChange::Stopped(stopped) if stopped.is_expected => {
+            let clause = stoppage::describe(event, stopped);
+            format!("{clause}, which --may-stop allows")
+        }
+        WatchedChange::Resumed(activity) => stoppage::describe_resumption(event, activity),
+        WatchedChange::Acl(change) => change.to_string(),
         WatchedChange::Group { group, change } => all_clear(&key(event), group, change)?,
         _ => return None,
     };
@@ -72,9 +78,9 @@ fn all_clear(key: &str, group: &str, change: &OffsetChange) -> Option<String> {
             "the move of group {group} between the offsets {} and {} of {key} no longer applied, because the group had been moved again",
             offsets.start, offsets.end
         )),
-        OffsetChange::Resumed => Some(format!(
-            "group {group} had committed in {key} again, or no longer had members"
-        )),
+        OffsetChange::Restarted(Restart::Restored) => {
+            Some(format!("group {group} had its offset of {key} again"))
+        }
         _ => None,
     }
 }
@@ -88,7 +94,7 @@ pub fn describe_poll(events: &[WatchEvent]) -> Vec<String> {
     let mut positions: BTreeMap<_, usize> = BTreeMap::new();
     for (event, found) in &assessed {
         let has_ended = matches!(&event.change, WatchedChange::Outage(outage) if outage.is_over);
-        let subject = (found.anomaly, &event.topic, &found.group, has_ended);
+        let subject = (found.anomaly, subject(event), &found.group, has_ended);
         if let Some(&position) = positions.get(&subject) {
             lines[position].1 += 1;
             continue;

@@ -6,18 +6,22 @@
 //!
 //! What an operator or retention may do is permitted, but is still a finding if it costs records or
 //! writes. Only a loss that no setting accounts for is a violation. If a correct client can cause the
-//! same observations as a loss, the finding is undecided, and says that the loss may have happened.
+//! same observations as a loss, the finding is undecided, and says that the loss may have happened. So is
+//! anything that has stopped working (`stoppage.rs`).
 
 mod amount;
 mod availability;
 mod current;
 mod groups;
 mod impact;
+mod likely_cause;
 mod messages;
 mod removal;
+mod stoppage;
 mod truncation;
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::cause::{Cause, Component};
 use plimsoll_checkers_core::coverage::{FaultCoverage, NotTested, Reason};
@@ -70,6 +74,8 @@ pub(crate) struct OtherTopics {
     pub followed: TopicsFollowed,
     pub findings: Vec<Finding>,
     pub impacts: Vec<Impact>,
+    /// What has stopped working, with one entry for each kind.
+    pub stopped: Vec<NotTested>,
     /// The not-tested entry that says that nothing changed in the cluster. It is set only if events
     /// in the other topics show that something did, so that `amend` can remove it.
     refuted: Option<NotTested>,
@@ -93,6 +99,7 @@ impl OtherTopics {
             followed,
             findings: findings.collect(),
             impacts: impact::add_up(&assessed),
+            stopped: stopped(&assessed),
             refuted,
         })
     }
@@ -123,6 +130,31 @@ impl OtherTopics {
             .map(NotTested::from)
             .collect()
     }
+}
+
+/// Gives the evidence of the worst stoppage of each kind. The first entry says how to exclude them all.
+fn stopped(assessed: &[(&WatchEvent, Assessment)]) -> Vec<NotTested> {
+    let mut names = BTreeSet::new();
+    let mut worst = Vec::new();
+    for (event, found) in assessed {
+        if let WatchedChange::Stopped(stoppage) = &event.change
+            && found.permitted == Permitted::Undecided
+        {
+            names.insert(stoppage.activity.name(&event.topic));
+            worst.push(found);
+        }
+    }
+    worst.dedup_by_key(|found| found.anomaly);
+    let names = Vec::from_iter(names.into_iter().take(NAMES_SHOWN)).join(",");
+    let mut names = Some(names);
+    let reasons = worst.into_iter().map(|found| {
+        let evidence = found.cause.evidence.trim_end_matches('.').to_owned();
+        match names.take() {
+            Some(names) => Reason::StoppedDuringWatch { evidence, names },
+            None => Reason::quoted(evidence),
+        }
+    });
+    reasons.map(NotTested::from).collect()
 }
 
 fn untested(reason: UncheckedReason, topics: &NameList) -> Reason {
@@ -221,11 +253,21 @@ impl Assessment {
     }
 }
 
-/// Returns the name of the event's partition, or else of its topic.
+/// Returns the name of the event's partition, or else its [`subject`].
 fn key(event: &WatchEvent) -> String {
     match event.partition {
         Some(partition) => format!("{}-{partition}", event.topic),
-        None => event.topic.clone(),
+        None => subject(event),
+    }
+}
+
+/// Returns the name of the event's topic, or else of the node that has stopped.
+fn subject(event: &WatchEvent) -> String {
+    match &event.change {
+        WatchedChange::Stopped(stoppage) if event.topic.is_empty() => {
+            stoppage::subject(event, &stoppage.activity)
+        }
+        _ => event.topic.clone(),
     }
 }
 
@@ -235,6 +277,16 @@ fn timed(event: &WatchEvent, clause: &str) -> String {
 }
 
 fn assess(event: &WatchEvent) -> Vec<Assessment> {
+    let mut assessments = assess_change(event);
+    if let Some(cause) = &event.likely_cause {
+        for found in &mut assessments {
+            likely_cause::add(found, cause);
+        }
+    }
+    assessments
+}
+
+fn assess_change(event: &WatchEvent) -> Vec<Assessment> {
     match &event.change {
         WatchedChange::ShortLog(log) => truncation::assess(event, log),
         WatchedChange::Election { before, after } => {
@@ -250,12 +302,16 @@ fn assess(event: &WatchEvent) -> Vec<Assessment> {
             has_groups,
         } => Vec::from_iter(removal::expired(event, offsets, earlier, *has_groups)),
         WatchedChange::Compacted { records } => vec![removal::compacted(event, *records)],
-        WatchedChange::WritesStopped { earlier } => vec![availability::refused(event, earlier)],
+        WatchedChange::Stopped(stoppage) if stoppage.is_expected => Vec::new(),
+        WatchedChange::Stopped(stoppage) => vec![stoppage::assess(event, stoppage)],
         WatchedChange::Gone(topic) => removal::gone(event, topic),
         WatchedChange::Group { group, change } => {
             Vec::from_iter(groups::assess(event, group, change))
         }
-        WatchedChange::Hidden | WatchedChange::Returned => Vec::new(),
+        WatchedChange::Hidden
+        | WatchedChange::Returned
+        | WatchedChange::Resumed(_)
+        | WatchedChange::Acl(_) => Vec::new(),
     }
 }
 

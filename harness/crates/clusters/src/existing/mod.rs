@@ -18,7 +18,7 @@ use plimsoll_engine::session::{Placement, UNTIL_STOPPED_MS};
 use plimsoll_engine::system::NodeSet;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_kafka_client::RemoteCluster;
-use plimsoll_kafka_client::monitor::TopicMonitor;
+use plimsoll_kafka_client::monitor::{TopicMonitor, probe_topic};
 use plimsoll_spec::Capabilities;
 use plimsoll_spec::options::{
     FaultSet, Format, Key, Options, Overrides, Setting, security_settings,
@@ -40,6 +40,7 @@ use crate::live::LiveNodes;
 #[rustfmt::skip]
 pub const WATCH_OPTIONS: &[Key] = &[
     Key::BootstrapServer, Key::CommandConfig, Key::KeepTopic, Key::FaultCommands, Key::DryRun,
+    Key::MayStop,
     Key::Acks, Key::MinInsync, Key::ReplicationFactor, Key::Partitions, Key::Topic, Key::Flush,
     Key::UncleanElections, Key::ReplicaLagTimeMax, Key::BrokerSessionTimeout, Key::TopicConfig,
     Key::AllowUnknownConfig, Key::Rate, Key::Concurrency, Key::Client, Key::KafkaHome, Key::Retries,
@@ -50,6 +51,11 @@ pub const WATCH_OPTIONS: &[Key] = &[
 
 /// The most lines that one poll prints. A lost disk can have thousands of topics.
 const WARNINGS_MAX: usize = 20;
+
+/// How long the deletion of the probe topic may delay the report. It outlasts an election of controllers.
+const DELETE_LIMIT: std::time::Duration = std::time::Duration::from_secs(10);
+/// The same if the controllers have no majority. A broker passes the request on if they return soon.
+const DELETE_LIMIT_WITHOUT_QUORUM: std::time::Duration = std::time::Duration::from_secs(1);
 
 struct Existing {
     live: LiveNodes,
@@ -65,6 +71,7 @@ struct OwnTopic {
     name: String,
     was_created: bool,
     is_kept: bool,
+    delete_limit: std::time::Duration,
 }
 
 pub fn capabilities(options: &Options) -> Capabilities {
@@ -170,7 +177,7 @@ impl Cluster for Existing {
         }
         if !spec.is_set(Key::Topic) {
             // Runs with the same seed need different topics.
-            options.topic = format!("plimsoll-{:08x}", random_seed());
+            options.topic = probe_topic(random_seed());
         }
         options.faults.kinds = self.faults.iter().flat_map(Faults::kinds).collect();
         let topic = &options.topic;
@@ -194,13 +201,20 @@ impl Cluster for Existing {
         self.topic = Some(OwnTopic {
             name: effective.options.topic.clone(),
             was_created,
+            delete_limit: DELETE_LIMIT,
             // Someone else may have created a topic with a chosen name. Only a random name is certainly ours.
             is_kept: effective.spec.is_set(Key::Topic)
                 || was_created && effective.options.keep_topic,
         });
         prepared?;
         // The operator starts the maintenance at the announcement, so the first offsets are read before it.
-        let monitor = TopicMonitor::new(&self.remote, &effective.options.topic)
+        let may_stop = effective
+            .options
+            .may_stop
+            .iter()
+            .flat_map(|list| list.split(','));
+        let may_stop = may_stop.map(str::to_owned).collect();
+        let monitor = TopicMonitor::new(&self.remote, &effective.options.topic, may_stop)
             .context("starting to follow the other topics")?;
         for warning in restart_warnings(&monitor.followed()) {
             say!("plimsoll: {warning}");
@@ -222,7 +236,12 @@ impl Cluster for Existing {
         let monitor = monitor.spawn(start, sender, warn)?;
         let mut outcome = self.live.execute(&self.info, None, execution)?;
         if outcome.is_complete() {
-            monitor.finish()?;
+            let followed = monitor.finish()?;
+            if let Some(topic) = &mut self.topic
+                && followed.has_quorum == Some(false)
+            {
+                topic.delete_limit = DELETE_LIMIT_WITHOUT_QUORUM;
+            }
         }
         for mut op in self.live.observations.iter().flat_map(Receiver::try_iter) {
             let now_ns = u64::try_from(start.elapsed().as_nanos())?;
@@ -253,7 +272,7 @@ impl OwnTopic {
         }
         // Try to delete the topic even if its creation was not confirmed, because only the response
         // may have been lost.
-        let deleted = remote.delete_topic(name);
+        let deleted = remote.delete_topic(name, self.delete_limit);
         if !self.was_created {
             return;
         }

@@ -19,6 +19,9 @@ const FLUSH_INTERVAL: Duration = Duration::from_millis(3);
 /// The recorder slows down while more than this many bytes are buffered.
 const PENDING_BYTES_MAX: usize = 64 * 1024 * 1024;
 
+/// The most bytes that a recorder keeps in memory because the file does not take them.
+const UNWRITTEN_BYTES_MAX: usize = 1 << 30;
+
 type Pending = Arc<Mutex<Vec<u8>>>;
 
 /// Appends operations to the journal of one run.
@@ -27,7 +30,7 @@ pub struct Recorder {
     last_ns: u64,
     pending: Pending,
     close: Sender<()>,
-    writer: JoinHandle<io::Result<()>>,
+    writer: JoinHandle<io::Result<Vec<u8>>>,
     failure: Arc<OnceLock<String>>,
 }
 
@@ -37,6 +40,19 @@ impl Recorder {
     /// # Errors
     /// If the file cannot be written or the writer thread cannot be spawned.
     pub fn create(path: &Path, header: &Header) -> io::Result<Recorder> {
+        Self::start(path, header, 0)
+    }
+
+    /// Like [`Self::create`], for a run that cannot be repeated. If the disk fills up, the recorder
+    /// keeps the rest of the history in memory, and [`Self::close`] returns it.
+    ///
+    /// # Errors
+    /// If the header cannot be written or the writer thread cannot be spawned.
+    pub fn create_with_reserve(path: &Path, header: &Header) -> io::Result<Recorder> {
+        Self::start(path, header, UNWRITTEN_BYTES_MAX)
+    }
+
+    fn start(path: &Path, header: &Header, reserve_bytes: usize) -> io::Result<Recorder> {
         let mut file = File::create(path)?;
         let mut line = serde_json::to_vec(header)?;
         line.push(b'\n');
@@ -49,7 +65,7 @@ impl Recorder {
         let writer = std::thread::Builder::new()
             .name("journal".to_owned())
             .spawn(move || {
-                write_until_closed(file, &shared, &closed)
+                write_until_closed(file, &shared, &closed, reserve_bytes)
                     .inspect_err(|e| drop(writer_failure.set(e.to_string())))
             })?;
         Ok(Recorder {
@@ -84,11 +100,12 @@ impl Recorder {
         self.failure.get().map(String::as_str)
     }
 
-    /// Writes all queued operations and syncs the file.
+    /// Writes all queued operations and syncs the file. Returns the end of the journal that is not in
+    /// the file, which is empty unless the recorder has a reserve.
     ///
     /// # Errors
     /// If any write or the sync failed, or the writer thread panicked.
-    pub fn close(self) -> io::Result<()> {
+    pub fn close(self) -> io::Result<Vec<u8>> {
         drop(self.close);
         match self.writer.join() {
             Ok(result) => result,
@@ -115,13 +132,22 @@ pub fn replace_header(path: &Path, header: &Header) -> io::Result<()> {
 /// # Errors
 /// If the file cannot be read or is not a valid history.
 pub fn read_history(path: &Path) -> anyhow::Result<History> {
+    read_history_with(path, &[])
+}
+
+/// Reads a journal, followed by the `unwritten` bytes that [`Recorder::close`] has returned.
+///
+/// # Errors
+/// If the file cannot be read or the whole is not a valid history.
+pub fn read_history_with(path: &Path, unwritten: &[u8]) -> anyhow::Result<History> {
     let context = || format!("reading the journal {}", path.display());
     let file = File::open(path).with_context(context)?;
-    let mut file: Box<dyn Read> = if path.extension().is_some_and(|extension| extension == "zst") {
+    let file: Box<dyn Read> = if path.extension().is_some_and(|extension| extension == "zst") {
         Box::new(zstd::Decoder::new(file).with_context(context)?)
     } else {
         Box::new(file)
     };
+    let mut file = file.chain(unwritten);
     let mut reader = FormatReader::new(Format::JsonLines);
     let mut chunk = vec![0; 1 << 20];
     loop {
@@ -132,17 +158,50 @@ pub fn read_history(path: &Path) -> anyhow::Result<History> {
     }
 }
 
-fn write_until_closed(mut file: File, pending: &Pending, closed: &Receiver<()>) -> io::Result<()> {
-    let mut lines = Vec::new();
+/// Returns what the file did not take. More than `reserve_bytes` of that are an error.
+fn write_until_closed(
+    mut file: File,
+    pending: &Pending,
+    closed: &Receiver<()>,
+    reserve_bytes: usize,
+) -> io::Result<Vec<u8>> {
+    let (mut lines, mut has_warned) = (Vec::new(), false);
     loop {
         let ended = closed.recv_timeout(FLUSH_INTERVAL) == Err(RecvTimeoutError::Disconnected);
-        lines.clear();
-        std::mem::swap(&mut lines, &mut *crate::mutex::lock(pending));
-        file.write_all(&lines)?;
+        if lines.is_empty() {
+            std::mem::swap(&mut lines, &mut *crate::mutex::lock(pending));
+        } else {
+            lines.append(&mut crate::mutex::lock(pending));
+        }
+        if let Err(error) = drain_into(&mut file, &mut lines) {
+            if lines.len() > reserve_bytes {
+                return Err(error);
+            }
+            if !std::mem::replace(&mut has_warned, true) {
+                say!("plimsoll: cannot write the history ({error}); keeping it in memory");
+            }
+        }
         if ended {
-            return file.sync_all();
+            return match file.sync_all() {
+                // Some file systems notice only now that they are full. The file can still be read.
+                Err(error) if reserve_bytes == 0 => Err(error),
+                _ => Ok(lines),
+            };
         }
     }
+}
+
+/// Writes `bytes`, and removes those that were written even if the rest fails.
+fn drain_into(file: &mut File, bytes: &mut Vec<u8>) -> io::Result<()> {
+    while !bytes.is_empty() {
+        match file.write(bytes) {
+            Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
+            Ok(length) => drop(bytes.drain(..length)),
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -68,6 +68,7 @@ mod tests {
             partition: None,
             config: TopicConfig::default(),
             change,
+            likely_cause: None,
         };
         let mut header = Header::custom("watch", 1);
         header.guarantees.strict = is_strict;

@@ -26,6 +26,8 @@ pub struct Context<R> {
     pub cluster: ObservedCluster,
     /// Counts for the progress line and for scenario steps. The workload counts its operations.
     pub stats: Stats,
+    /// Whether the run has been told to end early, as by Ctrl-C.
+    pub is_stopping: bool,
     pub(super) commands: Vec<Command>,
     /// The result of an `Event::Step`, during the event that completes it.
     pub(crate) step_result: Option<StepResult>,
@@ -45,6 +47,7 @@ impl<R: Send + 'static> Context<R> {
                 settings.nodes.clone(),
             ),
             stats: Stats::default(),
+            is_stopping: false,
             commands: Vec::new(),
             step_result: None,
             phase: Phase::Setup,

@@ -32,7 +32,6 @@ pub struct Session<W: Workload> {
     /// Set by the first event, because starting the client libraries may have taken a long time.
     setup_deadline_ns: Option<u64>,
     clients_started_ns: u64,
-    is_stopping: bool,
 }
 
 impl<W: Workload> Session<W> {
@@ -49,7 +48,6 @@ impl<W: Workload> Session<W> {
             topics: TopicTracker::default(),
             setup_deadline_ns: None,
             clients_started_ns: 0,
-            is_stopping: false,
         }
     }
 
@@ -111,9 +109,9 @@ impl<W: Workload> Session<W> {
                 self.with_faults(|faults, context, out| faults.submit(*step, context, out))
             }
             Event::Timer => cx.timers.on_wakeup(),
-            Event::Stop if self.is_stopping => {}
+            Event::Stop if cx.is_stopping => {}
             Event::Stop => {
-                self.is_stopping = true;
+                cx.is_stopping = true;
                 // Without a time limit, this is the planned end.
                 if cx.settings.time_limit_ms != UNTIL_STOPPED_MS {
                     cx.record(Stopped {}.to_op());
@@ -144,11 +142,13 @@ impl<W: Workload> Session<W> {
             self.cx.stats.acked > 0 || now_ns >= self.clients_started_ns + WARM_UP_LIMIT_NS;
         match self.cx.phase() {
             Phase::Setup => return self.advance_setup(),
-            Phase::WarmUp if is_warm || self.is_stopping => {
+            Phase::WarmUp if is_warm || self.cx.is_stopping => {
                 self.cx.enter(Phase::Faults);
                 self.cx.timers.set(TimerKind::Phase, end_ns);
             }
-            Phase::Faults if now_ns >= end_ns || self.is_stopping || self.faults.is_finished() => {
+            Phase::Faults
+                if now_ns >= end_ns || self.cx.is_stopping || self.faults.is_finished() =>
+            {
                 self.cx.enter(Phase::Heal);
                 self.with_faults(Faults::heal_all);
             }
@@ -161,7 +161,7 @@ impl<W: Workload> Session<W> {
     }
 
     fn advance_setup(&mut self) {
-        if self.is_stopping {
+        if self.cx.is_stopping {
             return self.cx.finish();
         }
         let Some(deadline_ns) = self.setup_deadline_ns else {

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers::history::events::Acl;
+
 /// A value for each of some partitions, by topic name and partition index.
 pub type ByPartition<T> = BTreeMap<String, BTreeMap<i32, T>>;
 
@@ -35,6 +37,24 @@ pub struct ListedGroup {
     pub was_joined: bool,
 }
 
+/// What a broker has learned by forwarding DescribeQuorum to the controllers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum QuorumState {
+    /// A controller leads.
+    Led {
+        /// Its id.
+        leader: i32,
+        /// The end of the metadata that a majority has.
+        high_watermark: i64,
+        /// The log end offset of each voter by id, or -1 if it has not fetched from this leader.
+        log_ends: BTreeMap<i32, i64>,
+    },
+    /// A controller has responded that the client may not describe the cluster.
+    Denied,
+    /// No controller has responded as the leader.
+    Leaderless,
+}
+
 /// A request that transfers no records.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BulkRequest {
@@ -61,6 +81,10 @@ pub enum BulkRequest {
     StoredTopics,
     /// Finds out which of these topics the client may not describe. It creates none of them.
     DeniedTopics(Vec<String>),
+    /// Lists all ACLs.
+    Acls,
+    /// Describes the KRaft controllers.
+    Quorum,
 }
 
 /// The response to a [`BulkRequest`]. It omits the partitions and groups that returned an error.
@@ -80,4 +104,8 @@ pub enum BulkResponse {
     StoredTopics(Option<BTreeSet<String>>),
     /// Topic names.
     DeniedTopics(BTreeSet<String>),
+    /// The ACLs, or `None` if there is no authorizer, or the client may not describe the cluster.
+    Acls(Option<BTreeSet<Acl>>),
+    /// The state of the controllers.
+    Quorum(QuorumState),
 }

@@ -19,7 +19,7 @@ use plimsoll_engine::runner::real::{Monitor, watch};
 
 use self::admin_api::AdminApiProbe;
 pub use self::focus::Focus;
-pub use self::other_topics::{RunningTopicMonitor, TopicMonitor};
+pub use self::other_topics::{RunningTopicMonitor, TopicMonitor, probe_topic};
 use self::recorded_isrs::RecordedIsrs;
 use self::replicas::ReplicaProbe;
 use self::topics::TopicProbe;

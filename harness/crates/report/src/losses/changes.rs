@@ -1,11 +1,12 @@
-//! Lists what changed in a cluster that the harness did not start: its brokers, topics, leaders and ISRs.
+//! Lists what changed in a cluster that the harness did not start: its brokers, topics, ACLs, leaders and ISRs.
 //!
 //! The monitor polls, so a change happened shortly before its time, and a brief one can be missed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::history::events::{
-    MemberChange, Membership, Phase, PhaseStart, SettingChange, TopicChange,
+    AclChange, MemberChange, Membership, Phase, PhaseStart, SettingChange, TopicChange, WatchEvent,
+    WatchedChange,
 };
 use plimsoll_checkers::timeline::{Leaders, Leadership};
 use serde::Serialize;
@@ -40,6 +41,8 @@ pub(crate) enum ChangeKind {
     TopicCreated,
     /// A setting or the number of partitions has another value.
     TopicAltered,
+    /// An ACL was added or removed.
+    AclChanged,
 }
 
 /// One observed change.
@@ -47,7 +50,7 @@ pub(crate) enum ChangeKind {
 pub(crate) struct Change {
     pub time_ns: u64,
     pub kind: ChangeKind,
-    /// Empty if a topic changed.
+    /// Empty if a topic or an ACL changed.
     pub node: String,
     #[serde(skip_serializing_if = "String::is_empty")]
     pub topic: String,
@@ -57,6 +60,8 @@ pub(crate) struct Change {
     pub partitions: BTreeSet<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub acl: Option<AclChange>,
     /// The label of the injected fault that was active at the time, if any.
     pub during_fault: Option<String>,
 }
@@ -71,6 +76,7 @@ impl Change {
             setting: None,
             partitions: BTreeSet::new(),
             address: None,
+            acl: None,
             during_fault: None,
         }
     }
@@ -106,6 +112,7 @@ impl Change {
             ChangeKind::LeftLeaderless => format!("{partitions} had no leader after {node}"),
             ChangeKind::LeftIsr => format!("{node} left the ISR of {partitions}"),
             ChangeKind::JoinedIsr => format!("{node} joined the ISR of {partitions}"),
+            ChangeKind::AclChanged => self.acl.iter().map(AclChange::to_string).collect(),
             ChangeKind::TopicDeleted => format!("topic {} was deleted", self.topic),
             ChangeKind::TopicCreated => format!("topic {} was created", self.topic),
             ChangeKind::TopicAltered => String::from_iter(self.setting.iter().map(|setting| {
@@ -231,6 +238,7 @@ pub(super) fn observed(events: &RunEvents<'_>) -> Vec<Change> {
     changes.extend(partition_changes(&events.timeline.leaders));
     changes.extend(events.all().filter_map(membership_change));
     changes.extend(topic_changes(events));
+    changes.extend(events.all().filter_map(acl_change));
     let mut phases = events.all::<PhaseStart>();
     let warm_up = phases.find(|(_, phase)| phase.name == Phase::WarmUp);
     changes.retain(|change| warm_up.is_some_and(|(start_ns, _)| change.time_ns >= start_ns));
@@ -239,6 +247,16 @@ pub(super) fn observed(events: &RunEvents<'_>) -> Vec<Change> {
         change.during_fault = active_fault(events, change.time_ns);
     }
     changes
+}
+
+fn acl_change((_, event): (u64, WatchEvent)) -> Option<Change> {
+    let WatchedChange::Acl(acl) = event.change else {
+        return None;
+    };
+    Some(Change {
+        acl: Some(acl),
+        ..Change::new(event.seen_ns, ChangeKind::AclChanged, String::new())
+    })
 }
 
 fn membership_change((time_ns, member): (u64, Membership)) -> Option<Change> {

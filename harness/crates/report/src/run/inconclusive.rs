@@ -2,8 +2,10 @@
 //!
 //! A reason that is too long for the headline is not shortened. It is shown in full below.
 
+use std::collections::BTreeSet;
+
 use plimsoll_checkers::history::events::ScenarioIncomplete;
-use plimsoll_checkers::{NotTested, Validity};
+use plimsoll_checkers::{Anomaly, NotTested, Permitted, Property, Validity};
 
 use super::cause::{MAX_QUOTED_CHARS, is_quotable};
 use super::context::Context;
@@ -43,14 +45,14 @@ pub(super) fn headline(context: &Context<'_>) -> Headline {
         return harness_failure(context, text, error);
     }
     let reasons = reasons(context);
-    let (quoted, rest) = reasons.split_at(quotable_count(&reasons));
+    let (quoted, rest) = reasons.split_at(quotable_count(context, &reasons));
+    let more = counted(rest.len() as u64, "more reason");
     let below = if quoted.is_empty() {
         "The reason is long, and is given in full below.".to_owned()
+    } else if context.is_watch() {
+        format!("The full report has {more}.")
     } else {
-        format!(
-            "See below for {}.",
-            counted(rest.len() as u64, "more reason")
-        )
+        format!("See below for {more}.")
     };
     let sentences = quoted.iter().map(|reason| sentence(&reason.missing));
     let text = "The run neither passed nor showed a violation.";
@@ -69,7 +71,9 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         return Section::new("", vec![listing]);
     }
     let reasons = reasons(context);
-    if context.verdict.valid() != Validity::Unknown || quotable_count(&reasons) == reasons.len() {
+    if context.verdict.valid() != Validity::Unknown
+        || quotable_count(context, &reasons) == reasons.len()
+    {
         return Section::default();
     }
     let items = reasons
@@ -118,8 +122,16 @@ fn reasons<'c>(context: &Context<'c>) -> Vec<&'c NotTested> {
         .collect()
 }
 
-/// Returns how many of `reasons` fit into a headline together.
-fn quotable_count(reasons: &[&NotTested]) -> usize {
+/// Returns how many of `reasons` a headline has: those that fit, and at least every stoppage of a watch.
+fn quotable_count(context: &Context<'_>, reasons: &[&NotTested]) -> usize {
+    let stoppages = Vec::from_iter(context.findings.iter().filter(|found| {
+        found.anomaly.has(Property::Stoppage) && found.permitted == Permitted::Undecided
+    }));
+    let kinds = BTreeSet::from_iter(stoppages.iter().map(|found| found.anomaly));
+    // The stoppages of a watch come first. What it could not check follows from a broker among them.
+    if kinds.contains(&Anomaly::StoppedBroker) {
+        return kinds.len().min(reasons.len());
+    }
     let totals = reasons.iter().scan(0, |total: &mut usize, reason| {
         *total += reason.missing.chars().count();
         Some(*total)
@@ -127,6 +139,7 @@ fn quotable_count(reasons: &[&NotTested]) -> usize {
     totals
         .take_while(|total| *total <= MAX_QUOTED_CHARS)
         .count()
+        .max(kinds.len().min(reasons.len()))
 }
 
 /// Returns the recommendations for `reasons`.

@@ -344,6 +344,30 @@ fn a_watch_leads_with_every_topic_and_group_that_was_affected() {
 }
 
 #[test]
+fn a_watch_has_everything_that_stopped_in_its_headline_with_a_fix_for_each() {
+    let stopped = |activity: Value, symptom: Value| json!({"stopped": {"activity": activity, "symptom": symptom, "since_ns": 0, "is_expected": false}});
+    let no_members = json!({"no-members": {"start": 0, "end": 504}});
+    let history = watch_with(&[
+        ("orders", stopped(json!({"group": "billing"}), no_members)),
+        ("clicks", stopped(json!("writes"), json!("no-records"))),
+    ]);
+    assert_eq!(
+        log_report(&history).headline(),
+        "Writes have stopped in clicks. A group has lost its consumers, and no longer reads orders \
+         (504 records waiting, group billing)."
+    );
+    assert_contains(
+        &opening(&history),
+        &[
+            "INCONCLUSIVE",
+            "Fix: Check that the topic's producers are running",
+            "Start the group's consumers again",
+            "group:billing,topic:clicks",
+        ],
+    );
+}
+
+#[test]
 fn a_watch_whose_topics_vanished_does_not_call_them_intact() {
     let gone = json!({"gone": {"records": 300, "backlogs": {}, "has_groups": false, "is_new": false,
         "is_recreated": false, "has_vanished": true}});

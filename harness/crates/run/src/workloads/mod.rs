@@ -10,6 +10,7 @@ mod timers;
 use plimsoll_clusters::BoundWorkload;
 use plimsoll_engine::session::Side;
 use plimsoll_kafka_client::KafkaClient;
+use plimsoll_spec::options::Key;
 use plimsoll_systems::State;
 use plimsoll_workloads::WorkloadChoice;
 use plimsoll_workloads::log::{LogConfig, LogWorkload, SendMode, SendPolicy};
@@ -37,7 +38,7 @@ pub fn bundled(run: Run<'_>) -> anyhow::Result<BoundWorkload> {
 pub fn log(run: Run<'_>) -> LogWorkload {
     let workload = LogWorkload::new(log_config(run), &session_settings(run));
     if run.cluster.capabilities.is_shared {
-        workload.on_external_cluster()
+        workload.on_external_cluster(!run.spec.is_set(Key::SettleLimit))
     } else {
         workload
     }

@@ -78,6 +78,9 @@ declare_options! {
             => "bootstrap-server", Bootstrap::parse, value("HOST:PORT,...").list().common();
         /// File of client properties with the cluster's TLS and SASL settings, as in Kafka's own tools
         CommandConfig command_config: PathBuf => "command-config", parse::path, value("FILE");
+        /// What may stop during the watch without preventing a pass, as in topic:orders,group:billing,broker:3.
+        /// It can also be controller:ID or controllers. A name that ends with * is a prefix
+        MayStop may_stop: String => "may-stop", parse::activities, value("KIND:NAME,...").list();
         /// Keep the run's topic instead of deleting it
         KeepTopic keep_topic: bool = "false" => "keep-topic", boolean, switch();
         /// Inject faults into the existing cluster by running the commands in this TOML file

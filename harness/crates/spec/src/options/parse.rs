@@ -95,6 +95,24 @@ pub(super) fn fields(text: &str) -> Result<String, ValueError> {
     })
 }
 
+/// Parses the names of what may stop during a watch.
+pub(super) fn activities(text: &str) -> Result<String, ValueError> {
+    list(text, |item| {
+        let is_valid = match item.split_once(':') {
+            Some(("topic" | "group", name)) => !name.is_empty(),
+            Some(("broker" | "controller", id)) => id == "*" || id.parse::<u32>().is_ok(),
+            _ => item == "controllers",
+        };
+        if is_valid {
+            Ok(item.to_owned())
+        } else {
+            Err(ValueError::expected(
+                "topic:NAME, group:NAME, broker:ID, controller:ID or controllers",
+            ))
+        }
+    })
+}
+
 pub(super) fn outputs_per_input(text: &str) -> Result<OutputsPerInput, ValueError> {
     match text {
         "latest" => Ok(OutputsPerInput::Latest),

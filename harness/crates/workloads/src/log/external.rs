@@ -12,24 +12,57 @@ use super::{Cx, LogWorkload, MS};
 /// How long the reads of a follower must fail before it is left out.
 const UNREADABLE_NS: u64 = 5_000 * MS;
 
+/// How long a cluster may take to settle after Ctrl-C, and then to acknowledge the barriers.
+const STOPPED_SETTLE_LIMIT_MS: u64 = 5_000;
+
 impl LogWorkload {
-    /// Adapts the end of the run to a cluster that the harness did not start.
+    /// Adapts the end of the run to a cluster that the harness did not start. If it `hurries_when_stopped`,
+    /// it waits only a few seconds for the cluster to settle after Ctrl-C.
     #[must_use]
-    pub fn on_external_cluster(mut self) -> Self {
+    pub fn on_external_cluster(mut self, hurries_when_stopped: bool) -> Self {
         self.is_external = true;
+        self.hurries_when_stopped = hurries_when_stopped;
         self
+    }
+
+    /// Ctrl-C says that the maintenance is over, and asks for the state of the cluster now. Only the
+    /// faults that the run has injected itself get their time to heal.
+    pub(super) fn hurry_if_stopped(&mut self, cx: &mut Cx) {
+        if !self.hurries_when_stopped || !cx.is_stopping || cx.stats.faults > 0 {
+            return;
+        }
+        self.hurries_when_stopped = false;
+        cx.settings.settle_limit_ms = cx.settings.settle_limit_ms.min(STOPPED_SETTLE_LIMIT_MS);
+        if matches!(cx.phase(), Phase::Heal | Phase::Settle) {
+            self.start_settle_limit(cx);
+        }
+    }
+
+    /// Returns whether every partition has one leader and a full ISR, according to the brokers that respond.
+    /// Such a cluster has recovered, even if the harness cannot reach one of its brokers.
+    pub(super) fn has_recovered_externally(&self, cx: &Cx) -> bool {
+        let is_replicated = |partition| {
+            let state = cx.cluster.partition_state(partition);
+            state.is_some_and(|state| state.leader.is_some() && state.isr.len() == state.replicas)
+        };
+        self.is_external
+            && cx.cluster.older_leaders().is_empty()
+            && (0..self.config.topic.partitions).all(is_replicated)
     }
 
     /// Starts to read the in-sync replicas of a cluster that has not settled, if every partition has
     /// a leader. The run cannot be valid, but it still reports its losses. Returns whether it did.
     pub(super) fn read_unsettled_cluster(&mut self, cx: &mut Cx) -> bool {
-        let leaders = cx.cluster.leadership();
+        let mut leaders = cx.cluster.leadership();
         let is_waiting = cx.phase() == Phase::Settle && !self.final_phases.settled;
         if !self.is_external || !is_waiting || leaders.len() < self.partitions() {
             return false;
         }
         self.record_unsettled(cx);
         self.final_phases.settled = true;
+        for state in leaders.values_mut() {
+            state.replicas.retain(|id| responds(*id, cx));
+        }
         self.final_phases.stable = Some((cx.now_ns, leaders));
         self.extend_deadline(cx);
         for partition in 0..self.config.topic.partitions {
@@ -46,6 +79,8 @@ impl LogWorkload {
             if let Some(node) = cx.cluster.node_index(id) {
                 let reason = if cx.cluster.is_unlisted(node) {
                     "the broker is offline"
+                } else if !responds(id, cx) {
+                    "the broker does not respond"
                 } else {
                     "it is out of sync"
                 };
@@ -94,4 +129,9 @@ impl LogWorkload {
         };
         cx.record(unread.to_op());
     }
+}
+
+fn responds(broker: i32, cx: &Cx) -> bool {
+    let node = cx.cluster.node_index(broker);
+    node.is_some_and(|node| cx.cluster.is_serving(cx.cluster.name(node)))
 }

@@ -116,7 +116,7 @@ impl LogWorkload {
 
     /// Gives the final read more time, because no fixed limit suits every log and machine.
     pub(super) fn extend_deadline(&mut self, cx: &mut Cx) {
-        let extension_ns = if self.is_external {
+        let extension_ns = if self.is_external && cx.phase() == Phase::FinalRead {
             PROGRESS_LIMIT_NS
         } else {
             PROGRESS_LIMIT_NS.min(cx.settings.settle_limit_ms * MS)

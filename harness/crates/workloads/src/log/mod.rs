@@ -77,6 +77,8 @@ pub struct LogWorkload {
     follower_reads: FollowerReads,
     /// Whether the harness did not start the cluster.
     is_external: bool,
+    /// Whether a stop by the user is yet to shorten the settle limit.
+    hurries_when_stopped: bool,
     companion: Option<Box<dyn Companion>>,
     /// Present if another workload drives this one.
     embedding: Option<Embedding>,
@@ -176,6 +178,7 @@ impl Workload for LogWorkload {
 
     fn advance(&mut self, cx: &mut Cx) {
         self.follow_companion(cx);
+        self.hurry_if_stopped(cx);
         match cx.phase() {
             // Benchmarks skip settling with a limit of 0, but still wait for their last responses.
             Phase::Heal
@@ -242,6 +245,7 @@ impl LogWorkload {
             batches_recorded: BTreeMap::new(),
             follower_reads: FollowerReads::default(),
             is_external: false,
+            hurries_when_stopped: false,
             companion: None,
             embedding: None,
         }

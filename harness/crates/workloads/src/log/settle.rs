@@ -49,6 +49,9 @@ impl LogWorkload {
             ..Settled::new(true)
         };
         cx.record(result.to_op());
+        if self.is_external {
+            self.extend_deadline(cx);
+        }
         for partition in 0..self.config.topic.partitions {
             self.send_barrier(partition, cx);
         }
@@ -56,6 +59,9 @@ impl LogWorkload {
 
     /// Records the partitions that did not settle and any stale leaders.
     pub(super) fn record_unsettled(&mut self, cx: &mut Cx) {
+        if self.has_recovered_externally(cx) {
+            return cx.record(Settled::new(true).to_op());
+        }
         let agreement = cx.cluster.agreement();
         let unsettled = (0..self.config.topic.partitions)
             .filter(|partition| !agreement.contains_key(partition));

@@ -5,8 +5,8 @@ use kafka_protocol::messages::ListGroupsRequest;
 use kafka_protocol::protocol::Encodable;
 
 use super::{
-    Api, describe_log_dirs, describe_topic_partitions, groups, list_offsets, metadata,
-    offset_fetch, offset_for_leader_epoch,
+    Api, describe_acls, describe_log_dirs, describe_quorum, describe_topic_partitions, groups,
+    list_offsets, metadata, offset_fetch, offset_for_leader_epoch,
 };
 use crate::codec::DEBUGGING_REPLICA_ID;
 use crate::codec::reader::Malformed;
@@ -27,6 +27,8 @@ pub(crate) fn api(request: &BulkRequest) -> Api {
         BulkRequest::EligibleLeaders(_) => Api::DescribeTopicPartitions,
         BulkRequest::StoredTopics => Api::DescribeLogDirs,
         BulkRequest::DeniedTopics(_) => Api::Metadata,
+        BulkRequest::Acls => Api::DescribeAcls,
+        BulkRequest::Quorum => Api::DescribeQuorum,
     }
 }
 
@@ -53,6 +55,8 @@ pub(crate) fn encode(
         BulkRequest::EpochEnds(queries) => {
             offset_for_leader_epoch::request(queries).encode(out, version)
         }
+        BulkRequest::Acls => describe_acls::request().encode(out, version),
+        BulkRequest::Quorum => describe_quorum::request().encode(out, version),
         BulkRequest::Groups => ListGroupsRequest::default().encode(out, version),
         BulkRequest::Commits(groups) => offset_fetch::batched_request(groups).encode(out, version),
         BulkRequest::GroupCommits(group) => {
@@ -84,6 +88,10 @@ pub(crate) fn decode(
         }
         BulkRequest::EpochEnds(_) => {
             BulkResponse::EpochEnds(offset_for_leader_epoch::response(&message(frame, version)?))
+        }
+        BulkRequest::Acls => BulkResponse::Acls(describe_acls::response(&message(frame, version)?)),
+        BulkRequest::Quorum => {
+            BulkResponse::Quorum(describe_quorum::state(&message(frame, version)?))
         }
         BulkRequest::Groups => BulkResponse::Groups(groups::listed(&message(frame, version)?)),
         BulkRequest::Commits(_) => {

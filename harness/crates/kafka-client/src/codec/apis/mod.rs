@@ -8,6 +8,7 @@ mod create_partitions;
 mod create_topics;
 mod delete_records;
 mod delete_topics;
+mod describe_acls;
 mod describe_configs;
 mod describe_log_dirs;
 mod describe_quorum;
@@ -91,6 +92,8 @@ pub enum Api {
     OffsetCommit,
     /// Raises a log start offset (KIP-107).
     DeleteRecords,
+    /// Lists ACLs (KIP-140).
+    DescribeAcls,
 }
 
 /// How much a test depends on an API.
@@ -106,7 +109,7 @@ pub enum Requirement {
 
 impl Api {
     /// All supported APIs, in declaration order.
-    pub const ALL: [Api; 24] = [
+    pub const ALL: [Api; 25] = [
         Api::Metadata,
         Api::CreateTopics,
         Api::Produce,
@@ -131,6 +134,7 @@ impl Api {
         Api::CreatePartitions,
         Api::OffsetCommit,
         Api::DeleteRecords,
+        Api::DescribeAcls,
     ];
 
     /// Returns the API that carries `request`.
@@ -185,6 +189,7 @@ impl Api {
             Api::InitProducerId => (ApiKey::InitProducerId, init_producer_id::VERSIONS),
             Api::DescribeQuorum => (ApiKey::DescribeQuorum, describe_quorum::VERSIONS),
             Api::DescribeLogDirs => (ApiKey::DescribeLogDirs, describe_log_dirs::VERSIONS),
+            Api::DescribeAcls => (ApiKey::DescribeAcls, describe_acls::VERSIONS),
             Api::DescribeConfigs => (ApiKey::DescribeConfigs, describe_configs::VERSIONS),
             Api::ApiVersions => (ApiKey::ApiVersions, features::VERSIONS),
             Api::LeaveGroup => (ApiKey::LeaveGroup, groups::LEAVE_VERSIONS),
@@ -244,6 +249,7 @@ impl Api {
             Api::DescribeTopicPartitions => {
                 Requirement::ForReport("eligible leader replicas in a watch")
             }
+            Api::DescribeAcls => Requirement::ForReport("changes of ACLs in a watch"),
             Api::DescribeGroups => Requirement::ForReport("partition owners in classic groups"),
             Api::ConsumerGroupDescribe => {
                 Requirement::ForReport("partition owners in KIP-848 groups")

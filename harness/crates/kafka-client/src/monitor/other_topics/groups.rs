@@ -7,14 +7,25 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::history::events::NameList;
 
+use super::BASELINE_ROUNDS;
 use super::poll::Poll;
 use crate::messages::bulk::{GroupOffsets, ListedGroup};
 
 /// For how many rounds to ask about a group that nobody lists. An ACL may have hidden it for good.
 const UNLISTED_ROUNDS_MAX: usize = 20;
 
+/// What a group was when the watch began.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum InitialState {
+    #[default]
+    Absent,
+    Empty,
+    Running,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Group {
+    pub initial_state: InitialState,
     /// The broker that last listed it.
     pub coordinator: i32,
     /// The round since which every round has shown it without members.
@@ -126,6 +137,14 @@ impl Group {
         self.empty_since = listed.is_empty.then(|| self.empty_since.unwrap_or(round));
         (self.coordinator, self.unlisted_rounds) = (broker, 0);
         self.was_joined = listed.was_joined;
+        if round <= BASELINE_ROUNDS {
+            let state = if listed.is_empty {
+                InitialState::Empty
+            } else {
+                InitialState::Running
+            };
+            self.initial_state = self.initial_state.max(state);
+        }
     }
 
     fn add_offsets(&mut self, offsets: &GroupOffsets) {

@@ -2,16 +2,28 @@
 //!
 //! In each round, every broker gets the same few read-only requests, however many partitions it
 //! leads. The tracker compares the responses with the earlier ones. Only `thread` performs I/O.
+//!
+//! One rule covers what is not a loss of records: what was working at the start must be working at the end.
+//! `writes`, `stall`, `lag`, `nodes` and `quorum` each say what has stopped as of the last round. `stoppages`
+//! turns the difference between two rounds into events, and `changes` finds the change that came just before.
 
+mod acls;
+mod changes;
 mod groups;
+mod lag;
+mod lost_offset;
 mod new_partition;
+mod nodes;
 mod outage;
 mod partition;
 mod poll;
 mod progress;
+mod quorum;
+mod record_age;
 mod resets;
 mod rhythm;
 mod stall;
+mod stoppages;
 #[cfg(test)]
 mod tests;
 mod thread;
@@ -21,6 +33,14 @@ mod view;
 mod writes;
 
 pub use thread::{RunningTopicMonitor, TopicMonitor};
+pub use view::probe_topic;
+
+/// The rounds before the watch begins, which show what is working at its start.
+const BASELINE_ROUNDS: usize = 2;
+/// The pause between two rounds. It sets the load on the cluster, and the accuracy of each time.
+const INTERVAL_NS: u64 = 3_500_000_000;
+/// A failover takes 9 s with KRaft's default session timeout, and 18 s with that of ZooKeeper.
+const FAILOVER_NS: u64 = 30_000_000_000;
 
 /// One poll of all brokers. Times are in nanoseconds since the start of the run.
 #[derive(Clone, Copy, Debug, Default)]

@@ -10,10 +10,7 @@ use plimsoll_checkers::history::events::{
     Leadership, TopicConfig, WatchedChange, WriteObstacle, WriteOutage,
 };
 
-use super::Round;
-
-/// A failover takes 9 s with KRaft's default session timeout, and 18 s with that of ZooKeeper.
-const FAILOVER_NS: u64 = 30_000_000_000;
+use super::{FAILOVER_NS, Round};
 
 /// Whether a partition takes writes.
 #[derive(Debug, Default)]
@@ -63,6 +60,11 @@ impl Availability {
         }
         self.is_recorded = true;
         Some(WatchedChange::Outage(*outage))
+    }
+
+    /// Returns whether the last round found an obstacle to writes, however brief.
+    pub fn is_blocked(&self) -> bool {
+        self.outage.is_some()
     }
 
     /// Returns the outage so far, because the partition will not be polled again.

@@ -14,6 +14,7 @@ use super::new_partition::AwaitedGroup;
 use super::outage::Availability;
 use super::poll::Reading;
 use super::progress::{Commit, Progress};
+use super::record_age::RecordAges;
 use crate::messages::bulk::CommittedOffset;
 
 /// One partition of a topic with one id.
@@ -38,6 +39,9 @@ pub(super) struct Partition {
     /// The groups that read the topic before it had this partition, and have no offset in it yet.
     pub awaited_groups: BTreeMap<String, AwaitedGroup>,
     availability: Availability,
+    ages: RecordAges,
+    /// The greatest age that the last record below the log start can have had when it was removed.
+    removal_age_ns_max: Option<u64>,
     /// Whether the final check of the log is outstanding.
     pub is_due: bool,
     pub elections: u64,
@@ -98,6 +102,14 @@ impl Partition {
                 watermark.record_epoch = Some(epoch);
             }
             watermark.high_watermark = watermark.high_watermark.max(offset);
+        }
+        if let Some(start) = reading.log_start
+            && reading.log_start > watermark.log_start
+        {
+            self.removal_age_ns_max = self.ages.age_ns_max(start - 1, round.end_ns);
+        }
+        if let Some(offset) = reading.high_watermark {
+            self.ages.observe(offset, round.start_ns);
         }
         (watermark.epoch, watermark.log_start) = (epoch, reading.log_start);
         self.watermark = Some(watermark);
@@ -200,11 +212,17 @@ impl Partition {
             round,
             empty_since: group.empty_since,
             was_joined: group.was_joined,
+            initial_state: group.initial_state,
             log_start,
             log_end: self.earlier_watermark.map(|log| log.high_watermark),
         };
         let progress = self.groups.entry(name.to_owned()).or_default();
-        let change = progress.add(commit, newest_start)?;
+        let (offsets, consumers) = progress.add(commit, newest_start)?;
+        let change = OffsetChange::Overtaken {
+            offsets,
+            consumers,
+            age_ns_max: self.removal_age_ns_max,
+        };
         Some(of_group(name, change))
     }
 
@@ -222,11 +240,29 @@ impl Partition {
 
     /// Notes the groups whose coordinator has responded without an offset for this partition.
     pub fn note_missing_commits(&mut self, topic: &str, index: i32, groups: &Groups) {
+        let ends = self.last_two_ends();
         for (name, progress) in &mut self.groups {
             if groups.lacks_offset(name, topic, index) {
                 progress.is_missing = true;
             }
+            if groups.coordinator_if_active(name).is_none() {
+                progress.note_absence(ends);
+            }
         }
+    }
+
+    /// Returns the high watermarks of the round before and of this one.
+    fn last_two_ends(&self) -> (i64, i64) {
+        let end = |log: Option<Watermark>| log.map_or(0, |log| log.high_watermark);
+        (end(self.earlier_watermark), end(self.watermark))
+    }
+
+    /// Returns the high watermark, unless it is unknown or an outage keeps it from rising.
+    pub fn writable_end(&self) -> Option<i64> {
+        if self.availability.is_blocked() {
+            return None;
+        }
+        Some(self.watermark?.high_watermark)
     }
 
     /// Returns the awaited groups that have just been found to be late for this partition.
@@ -236,8 +272,7 @@ impl Partition {
         index: i32,
         groups: &Groups,
     ) -> Vec<WatchedChange> {
-        let end = |log: Option<Watermark>| log.map_or(0, |log| log.high_watermark);
-        let ends = (end(self.earlier_watermark), end(self.watermark));
+        let ends = self.last_two_ends();
         let mut changes = Vec::new();
         for (name, awaited) in &mut self.awaited_groups {
             if let Some(group) = groups.by_name.get(name)
@@ -263,9 +298,6 @@ impl Partition {
     /// Returns what was still open at the end of the watch.
     pub fn finish(&mut self) -> Vec<WatchedChange> {
         let mut changes = Vec::from_iter(self.availability.interrupt());
-        for (group, progress) in &self.groups {
-            changes.extend(progress.stall.finish().map(|stall| of_group(group, stall)));
-        }
         for (group, mut awaited) in std::mem::take(&mut self.awaited_groups) {
             if let Some(start) = awaited.report() {
                 changes.push(of_group(&group, OffsetChange::NewPartition(start)));
@@ -285,6 +317,20 @@ impl Partition {
         })
     }
 
+    /// Returns whether the log start offset rose in the last round, and is above the offset of a group.
+    pub fn has_passed_a_group(&self) -> bool {
+        let start = |log: Option<Watermark>| log?.log_start;
+        let (Some(earlier), Some(start)) = (start(self.earlier_watermark), start(self.watermark))
+        else {
+            return false;
+        };
+        start > earlier
+            && self
+                .groups
+                .values()
+                .any(|progress| progress.is_before(start))
+    }
+
     /// Returns whether any group has an offset that is, or was, in the log.
     pub fn has_groups(&self) -> bool {
         self.groups.values().any(Progress::is_followed)
@@ -292,7 +338,7 @@ impl Partition {
 
     /// Returns whether the next round may find a group stalled.
     pub fn has_stall(&self) -> bool {
-        self.groups.values().any(|progress| progress.stall.is_due())
+        self.groups.values().any(Progress::may_stall)
     }
 
     /// Returns the number of offsets in the log, or 0 if that is not known.

@@ -6,10 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::history::events::TopicConfig;
+use plimsoll_checkers::history::events::{Acl, TopicConfig};
 
 use crate::messages::bulk::{
-    BulkRequest, BulkResponse, ByPartition, EpochQuery, GroupOffsets, ListedGroup,
+    BulkRequest, BulkResponse, ByPartition, EpochQuery, GroupOffsets, ListedGroup, QuorumState,
 };
 use crate::messages::groups::{GroupRequest, GroupResponse};
 use crate::messages::{ClusterMetadata, PartitionMetadata, Request, Response};
@@ -47,6 +47,10 @@ pub(crate) struct Plan {
     pub known_groups: Vec<String>,
     /// The groups whose assignment to read.
     pub described_groups: Vec<String>,
+    /// Whether to read the ACLs. At most one broker per round is asked for them.
+    pub reads_acls: bool,
+    /// The same for the state of the controllers.
+    pub reads_quorum: bool,
 }
 
 /// A partition to read.
@@ -91,6 +95,12 @@ pub(crate) struct Poll {
     pub settings: BTreeMap<String, Option<TopicConfig>>,
     /// Those of the missing topics that the client may not describe, if the broker was asked.
     pub denied_topics: Option<BTreeSet<String>>,
+    /// Whether the broker was asked for the ACLs, and has responded.
+    pub has_read_acls: bool,
+    /// The ACLs, unless it withheld them.
+    pub acls: Option<BTreeSet<Acl>>,
+    /// The state of the controllers, if the broker was asked and can forward the question.
+    pub quorum: Option<QuorumState>,
 }
 
 /// Sends the requests of one round. Returns `None` if the broker sent no metadata.
@@ -132,6 +142,20 @@ async fn read_remainder(
         if let Some(BulkResponse::DeniedTopics(denied)) = bulk(broker, request).await? {
             poll.denied_topics = Some(denied);
         }
+    }
+    if plan.reads_acls {
+        if let Some(BulkResponse::Acls(acls)) = bulk(broker, BulkRequest::Acls).await? {
+            poll.acls = acls;
+        }
+        poll.has_read_acls = true;
+    }
+    // This is last, because a broker that reaches no controller does not respond to it.
+    if plan.reads_quorum {
+        poll.quorum = match bulk(broker, BulkRequest::Quorum).await {
+            Ok(Some(BulkResponse::Quorum(state))) => Some(state),
+            Ok(_) => None,
+            Err(Unreachable) => Some(QuorumState::Leaderless),
+        };
     }
     Ok(())
 }

@@ -12,12 +12,18 @@
 
 use std::ops::Range;
 
-use plimsoll_checkers::history::events::{ConsumerState, GroupBacklog, OffsetChange, Watermark};
+use plimsoll_checkers::history::events::{
+    ConsumerState, GroupBacklog, OffsetChange, Symptom, Watermark,
+};
 
 use super::Round;
+use super::groups::InitialState;
+use super::lag::Lag;
+use super::lost_offset::{FirstCommit, LostOffset};
 use super::resets::Resets;
 use super::rhythm::Rhythm;
 use super::stall::Stall;
+use super::stoppages::Stop;
 
 /// The offsets that a group may leave uncommitted at the end of a log. A transaction marker takes one.
 const MARKERS: i64 = 1;
@@ -38,6 +44,8 @@ pub(super) struct Commit {
     pub empty_since: Option<usize>,
     /// Whether the group has ever had a member.
     pub was_joined: bool,
+    /// What the group was when the watch began.
+    pub initial_state: InitialState,
     /// The log start offset from before the commit was read.
     pub log_start: Option<i64>,
     /// The high watermark from before the commit was read.
@@ -67,7 +75,12 @@ pub(super) struct Progress {
     /// The only time that the offset moved ahead while the group had no members.
     jump: Option<Jump>,
     resets: Resets,
-    pub stall: Stall,
+    /// Whether the group has had members and nothing left to read.
+    was_caught_up: bool,
+    stall: Stall,
+    lag: Lag,
+    /// The offset that was removed, until the group has one again.
+    lost: Option<LostOffset>,
 }
 
 /// How a group's commits have advanced.
@@ -96,6 +109,12 @@ impl Progress {
         self.last.is_some()
     }
 
+    /// Returns whether the group is followed, and its newest offset is below this one.
+    pub fn is_before(&self, offset: i64) -> bool {
+        self.last
+            .is_some_and(|last| self.unplaced.unwrap_or(last).offset < offset)
+    }
+
     pub fn is_stale(&self) -> bool {
         self.is_stale == Some(true)
     }
@@ -115,12 +134,35 @@ impl Progress {
     pub fn is_silent(&self) -> bool {
         let rhythm = &self.pace.rhythm;
         let has_members = self.last.is_some_and(|last| last.empty_since.is_none());
-        (has_members || rhythm.advances > 0) && rhythm.is_long_silent() && !self.stall.is_reported()
+        (has_members || rhythm.advances > 0) && rhythm.is_long_silent() && self.stop().is_none()
+    }
+
+    /// Returns how the group has stopped keeping up, if it has.
+    pub fn stop(&self) -> Option<Stop> {
+        self.stall.stop().or_else(|| self.lag.stop())
+    }
+
+    /// Returns whether the next round may find the group's members held back by an open transaction.
+    pub fn may_stall(&self) -> bool {
+        self.stall.is_due() && self.last.is_some_and(|last| last.empty_since.is_none())
+    }
+
+    /// Adds a round in which the group had no members. See [`LostOffset::note_absence`].
+    pub fn note_absence(&mut self, ends: (i64, i64)) {
+        if let Some(lost) = &mut self.lost
+            && self.unplaced.is_none()
+        {
+            lost.note_absence(ends);
+        }
     }
 
     /// Adds a commit, and the log start offset of the same round. Returns the records that the log no
     /// longer has, and that the group may not have read.
-    pub fn add(&mut self, commit: Commit, newest_start: Option<i64>) -> Option<OffsetChange> {
+    pub fn add(
+        &mut self,
+        commit: Commit,
+        newest_start: Option<i64>,
+    ) -> Option<(Range<i64>, ConsumerState)> {
         (self.unplaced, self.is_missing) = (Some(commit), false);
         let last = self.last?;
         if commit.offset < last.offset {
@@ -134,7 +176,7 @@ impl Progress {
             ),
         };
         self.reported_end = offsets.end;
-        Some(OffsetChange::Overtaken { offsets, consumers })
+        Some((offsets, consumers))
     }
 
     /// Returns the offsets after `commit` that had been removed before it was read.
@@ -169,9 +211,7 @@ impl Progress {
         is_final: bool,
     ) -> Vec<OffsetChange> {
         if self.is_missing {
-            let last = std::mem::take(self).last;
-            let removed = last.map(|last| OffsetChange::Removed(last.offset..log.high_watermark));
-            return Vec::from_iter(removed);
+            return Vec::from_iter(self.remove(log));
         }
         let Some(commit) = self.unplaced.take() else {
             return Vec::new();
@@ -184,7 +224,7 @@ impl Progress {
         }
         let Some(last) = self.last else {
             self.begin(commit, log);
-            return Vec::new();
+            return Vec::from_iter(self.restart(commit, log));
         };
         self.last = Some(commit);
         let mut changes = Vec::new();
@@ -195,9 +235,9 @@ impl Progress {
         } else if offset < last.offset {
             changes.extend(self.rewind(last, commit, log));
         } else if offset + MARKERS < end && !is_final {
-            self.pace.rhythm.silent_rounds += 1;
+            self.pace.rhythm.miss();
         }
-        changes.extend(self.review_stall(last, commit, end, stable));
+        self.review_stall(last, commit, end, stable);
         changes.extend(self.confirm_jump(commit, is_final));
         if commit.empty_since.is_none() {
             // The group has members now. Forget what earlier moves suggested, so that a move after
@@ -205,6 +245,29 @@ impl Progress {
             (self.jump, self.has_unjoined_consumers) = (None, false);
         }
         changes
+    }
+
+    /// Forgets the group's offset, because its coordinator has none. A group that had stopped still has.
+    fn remove(&mut self, log: Watermark) -> Option<OffsetChange> {
+        let commits_epochs = self.commits_epochs();
+        let earlier = std::mem::take(self);
+        (self.stall, self.lost) = (earlier.stall, earlier.lost);
+        let last = earlier.last?;
+        let commits_epochs = commits_epochs.unwrap_or(last.has_leader_epoch);
+        self.lost = Some(LostOffset::new(last.offset, commits_epochs));
+        Some(OffsetChange::Removed(last.offset..log.high_watermark))
+    }
+
+    /// Returns where the group has gone on, if this is its first `commit` since it lost its offset.
+    fn restart(&mut self, commit: Commit, log: Watermark) -> Option<OffsetChange> {
+        let has_members = commit.empty_since.is_none();
+        let first = FirstCommit {
+            offset: commit.offset,
+            has_leader_epoch: commit.has_leader_epoch,
+            is_by_member: commit.was_joined && (has_members || commit.has_leader_epoch),
+        };
+        let restart = self.lost.take()?.restart(&first, log.log_start)?;
+        Some(OffsetChange::Restarted(restart))
     }
 
     /// Starts to follow the group, if its offset is in the log.
@@ -234,6 +297,12 @@ impl Progress {
         let is_unlike_consumers =
             last.has_leader_epoch && !commit.has_leader_epoch && !self.pace.has_omitted_epoch;
         self.pace.advance(last, commit);
+        if self.pace.is_behind {
+            self.lag
+                .add_late_commit(commit.offset..log.high_watermark, commit.round);
+        } else if commit.initial_state != InitialState::Absent {
+            self.lag.add_timely_commit();
+        }
         if !had_no_members(last, commit) || self.has_unjoined_consumers {
             // A reset can follow the last member, or precede the first, within one poll.
             let was_empty = last.empty_since.is_some() || commit.empty_since.is_some();
@@ -269,31 +338,64 @@ impl Progress {
             .go_back(commit.offset..last.offset, had_consumers)
     }
 
-    /// Returns the start or the end of a stall, given the log's `end` and its last `stable` offset.
-    fn review_stall(
-        &mut self,
-        last: Commit,
-        commit: Commit,
-        end: i64,
-        stable: Option<i64>,
-    ) -> Option<OffsetChange> {
-        let offsets = commit.offset..end;
-        if commit.offset != last.offset
-            || commit.empty_since.is_some()
-            || !has_records(&offsets, end)
-        {
-            return self.stall.end();
+    /// Extends or ends the group's standstill, given the log's `end` and its last `stable` offset.
+    fn review_stall(&mut self, last: Commit, commit: Commit, end: i64, stable: Option<i64>) {
+        let waiting = commit.offset..end;
+        let has_members = commit.empty_since.is_none();
+        let is_caught_up = !has_records(&waiting, end);
+        self.was_caught_up |= is_caught_up && has_members;
+        if is_caught_up || commit.offset != last.offset {
+            self.stall = Stall::default();
+            return;
         }
-        let reached = commit.offset..end.min(commit.offset + MARKERS + 1);
+        self.stall.extend(end, commit.round);
+        let symptom = if has_members {
+            self.symptom_with_members(waiting, stable)
+        } else {
+            self.symptom_without_members(waiting, commit)
+        };
+        if let Some(symptom) = symptom {
+            self.stall.explain(symptom, commit.round);
+        }
+    }
+
+    fn symptom_with_members(&self, waiting: Range<i64>, stable: Option<i64>) -> Option<Symptom> {
         let rhythm = &self.pace.rhythm;
+        let reached = waiting.start..waiting.end.min(waiting.start + MARKERS + 1);
         // Some producers keep every transaction open for a minute, as those of Flink and Kafka Connect do.
-        let open_transaction =
-            stable.filter(|stable| reached.contains(stable) && !rhythm.is_on_time());
+        if let Some(offset) = stable
+            && reached.contains(&offset)
+            && !rhythm.is_on_time()
+        {
+            return self
+                .stall
+                .is_long()
+                .then_some(Symptom::OpenTransaction { waiting, offset });
+        }
         // A few offsets at the end of a quiet log can all be markers or aborted records.
-        let has_work = self.stall.has_grown(end) || end - commit.offset > self.pace.step_max;
-        let is_unusual = rhythm.is_broken() && has_work;
-        self.stall
-            .extend(offsets, open_transaction, is_unusual, commit.round)
+        let has_work =
+            self.stall.has_grown(waiting.end) || waiting.end - waiting.start > self.pace.step_max;
+        let is_unusual = rhythm.has_stopped() || rhythm.is_broken() && self.stall.is_long();
+        // Members that have returned to a stopped group have yet to show that they work.
+        (is_unusual && has_work || self.stall.stop().is_some()).then_some(Symptom::NoCommits(waiting))
+    }
+
+    fn symptom_without_members(&self, waiting: Range<i64>, commit: Commit) -> Option<Symptom> {
+        let rhythm = &self.pace.rhythm;
+        let was_working = match commit.initial_state {
+            // A group keeps the offsets of a topic that it no longer reads.
+            InitialState::Running => rhythm.advances > 0 || self.was_caught_up,
+            InitialState::Empty => rhythm.has_stopped(),
+            InitialState::Absent => false,
+        };
+        if !was_working {
+            return None;
+        }
+        if commit.was_joined {
+            Some(Symptom::NoMembers(waiting))
+        } else {
+            Some(Symptom::NoCommits(waiting))
+        }
     }
 
     /// Returns the jump once it looks like a reset. In a group that nobody has ever joined, a

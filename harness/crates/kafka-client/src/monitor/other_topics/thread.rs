@@ -15,16 +15,19 @@ use tokio::task::JoinSet;
 
 use super::poll::{Broker, Poll, Unreachable, poll};
 use super::tracker::Tracker;
+use super::{BASELINE_ROUNDS, INTERVAL_NS};
 use crate::connection::{Connection, REMOTE_TIMEOUT};
+use crate::messages::bulk::BulkRequest;
 use crate::messages::{Request, Response};
 use crate::remote::{ALL_TOPICS_TIMEOUT, RemoteCluster};
 
-/// The pause between two rounds. It sets the load on the cluster, and the accuracy of each time.
-const INTERVAL: Duration = Duration::from_millis(3500);
+const INTERVAL: Duration = Duration::from_nanos(INTERVAL_NS);
+/// The time limit of a request that hangs if its node is down, so that it delays a round only a little.
+const SHORT_TIMEOUT: Duration = Duration::from_millis(1500);
 /// The pause before the final check is retried.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Follows every topic that the client may describe, apart from the run's own.
+/// Follows every topic that the client may describe, apart from the probes of watches.
 pub struct TopicMonitor {
     cluster: RemoteCluster,
     runtime: Runtime,
@@ -36,24 +39,29 @@ pub struct TopicMonitor {
 /// A [`TopicMonitor`] that is polling. Dropping it ends the thread after its current round.
 pub struct RunningTopicMonitor {
     finish: Sender<()>,
-    thread: JoinHandle<()>,
+    thread: JoinHandle<TopicsFollowed>,
 }
 
 impl TopicMonitor {
     /// Reads the offsets that later rounds are compared with. It blocks until it has them.
+    /// `may_stop` has the values of `--may-stop`.
     ///
     /// # Errors
     /// If the async runtime cannot be started.
-    pub fn new(cluster: &RemoteCluster, own_topic: &str) -> io::Result<Self> {
+    pub fn new(
+        cluster: &RemoteCluster,
+        own_topic: &str,
+        may_stop: Vec<String>,
+    ) -> io::Result<Self> {
         let mut builder = tokio::runtime::Builder::new_current_thread();
         let mut monitor = Self {
             cluster: cluster.clone(),
             runtime: builder.enable_all().build()?,
             connections: BTreeMap::new(),
-            tracker: Tracker::new(own_topic),
+            tracker: Tracker::new(own_topic, may_stop),
         };
         // The first round only finds the leaders.
-        for _ in 0..2 {
+        for _ in 0..BASELINE_ROUNDS {
             let polls = monitor.poll_brokers();
             monitor.tracker.add_round(0..0, &polls);
         }
@@ -89,7 +97,7 @@ impl TopicMonitor {
         history: &Sender<Op>,
         notify: fn(&[WatchEvent]),
         finished: &Receiver<()>,
-    ) {
+    ) -> TopicsFollowed {
         // The receiver is gone only after the run has ended.
         let record = |op: Op| drop(history.send(op));
         let publish = |events: Vec<WatchEvent>| {
@@ -108,7 +116,7 @@ impl TopicMonitor {
             match finished.recv_timeout(INTERVAL) {
                 Ok(()) => break,
                 Err(RecvTimeoutError::Timeout) => round(&mut self),
-                Err(RecvTimeoutError::Disconnected) => return,
+                Err(RecvTimeoutError::Disconnected) => return self.followed(),
             }
         }
         self.tracker.begin_final_check();
@@ -121,7 +129,9 @@ impl TopicMonitor {
         }
         self.tracker.finish();
         publish(self.tracker.take_events());
-        record(self.tracker.followed().to_op());
+        let followed = self.followed();
+        record(followed.to_op());
+        followed
     }
 
     /// Polls all brokers at the same time.
@@ -132,7 +142,13 @@ impl TopicMonitor {
             let mut connection =
                 known.unwrap_or_else(|| Connection::new(Arc::new(self.cluster.context()), node));
             let plan = self.tracker.plan(broker.id);
-            let task = async move { (broker.id, poll(&mut connection, &plan).await, connection) };
+            let is_doubtful = self.tracker.is_ending() && self.tracker.is_down(broker.id);
+            let task = async move {
+                if is_doubtful && !responds_quickly(&mut connection).await {
+                    return (broker.id, None, connection);
+                }
+                (broker.id, poll(&mut connection, &plan).await, connection)
+            };
             tasks.spawn_on(task, self.runtime.handle());
         }
         let mut polls = BTreeMap::new();
@@ -148,10 +164,11 @@ impl TopicMonitor {
 
 impl RunningTopicMonitor {
     /// Checks every partition once more, and waits until the last observation has been sent.
+    /// Returns the final summary.
     ///
     /// # Errors
     /// If the thread has panicked.
-    pub fn finish(self) -> io::Result<()> {
+    pub fn finish(self) -> io::Result<TopicsFollowed> {
         // Sending fails only after a panic, which the join reports.
         let _ = self.finish.send(());
         let joined = self.thread.join();
@@ -159,10 +176,24 @@ impl RunningTopicMonitor {
     }
 }
 
+/// The user is waiting for the report, so a broker that has been down gets little time to show otherwise.
+async fn responds_quickly(connection: &mut Connection) -> bool {
+    let greeting = tokio::time::timeout(SHORT_TIMEOUT, connection.api_versions(REMOTE_TIMEOUT));
+    let responds = matches!(greeting.await, Ok(Ok(_)));
+    if !responds {
+        connection.close();
+    }
+    responds
+}
+
 impl Broker for Connection {
     async fn ask(&mut self, request: Request) -> Result<Option<Response>, Unreachable> {
+        let timeout = match request {
+            Request::Bulk(BulkRequest::Quorum) => SHORT_TIMEOUT,
+            _ => ALL_TOPICS_TIMEOUT,
+        };
         let result = match self.api_versions(REMOTE_TIMEOUT).await {
-            Ok(_) => self.call(&request, ALL_TOPICS_TIMEOUT).await,
+            Ok(_) => self.call(&request, timeout).await,
             Err(error) => Err(error),
         };
         match result {

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::history::events::{
-    Fragility, GoneTopic, GroupBacklog, OffsetChange, TopicConfig, TopicShape, UncheckedReason,
-    WatchedChange,
+    Activity, Fragility, GoneTopic, GroupBacklog, OffsetChange, TopicConfig, TopicShape,
+    UncheckedReason, WatchedChange,
 };
 
 use super::Round;
@@ -12,8 +12,8 @@ use super::groups::{Group, Groups};
 use super::new_partition::AwaitedGroup;
 use super::partition::Partition;
 use super::poll::Poll;
+use super::stoppages::{Stop, Subject};
 use super::view::{TopicKey, View};
-use super::writes::Writes;
 use crate::messages::bulk::CommittedOffset;
 
 /// Whether the brokers still list a topic.
@@ -34,18 +34,19 @@ pub(super) struct Topic {
     /// The brokers that have stopped listing it, and whether each has lost all of its topics.
     pub dropped_by: BTreeMap<i32, bool>,
     pub presence: Presence,
+    /// The last round in which most brokers listed it.
+    last_listed: Round,
     /// Whether it was created during the watch.
     is_new: bool,
     /// The settings when they were last read.
     pub config: TopicConfig,
     /// The round in which they were last asked for.
-    pub config_round: Option<usize>,
+    pub config_round: Option<Round>,
     /// The previous settings, for as long as the current ones retain fewer records than they did.
     earlier_config: Option<TopicConfig>,
     /// What later rounds are compared with.
     shape: Option<TopicShape>,
     pub was_reconfigured: bool,
-    pub writes: Writes,
     /// The changes of this round, each with its partition.
     pub changes: Vec<(Option<i32>, WatchedChange)>,
 }
@@ -61,13 +62,23 @@ impl Topic {
     /// Forgets the partitions, so that later polls are not compared with them.
     pub fn forget(&mut self) {
         self.partitions.clear();
-        self.writes = Writes::default();
         (self.shape, self.earlier_config, self.config_round) = (None, None, None);
     }
 
     /// Returns whether it is polled. Once its brokers report ids, it is followed under its id.
     pub fn is_followed(&self, key: &TopicKey) -> bool {
         self.presence == Presence::Listed && (key.id.is_some() || self.dropped_by.is_empty())
+    }
+
+    /// Returns the sum of the high watermarks, if every partition has one and can take writes.
+    pub fn writable_end(&self) -> Option<i64> {
+        self.partitions.values().map(Partition::writable_end).sum()
+    }
+
+    /// Returns whether the last round saw records removed that some group had not committed. Its cause
+    /// depends on the settings, so they must be read at once.
+    pub fn has_new_removal(&self) -> bool {
+        self.partitions.values().any(Partition::has_passed_a_group)
     }
 
     /// Returns the broker to ask for its settings. Brokers can have different defaults.
@@ -135,13 +146,9 @@ impl Topic {
         responding: &BTreeSet<i32>,
         round: Round,
     ) {
+        self.last_listed = round;
         self.await_groups(groups);
-        let partitions = self.partitions.values();
-        let ends = partitions.map(|partition| Some(partition.watermark?.high_watermark));
-        if let Some(end) = ends.sum::<Option<i64>>() {
-            self.writes.observe(end, round);
-        }
-        self.review_shape(round);
+        self.review_shape();
         for (&index, partition) in &mut self.partitions {
             let mut changes = Vec::new();
             changes.extend(partition.review_availability(&self.config, responding, round));
@@ -184,7 +191,7 @@ impl Topic {
         }
     }
 
-    fn review_shape(&mut self, round: Round) {
+    fn review_shape(&mut self) {
         let states = self.partitions.values().filter_map(Partition::newest);
         let mut after = TopicShape {
             partitions: self.partitions.len(),
@@ -199,9 +206,6 @@ impl Topic {
                 self.was_reconfigured = true;
                 if after.config.compacts_unlike(&before.config) {
                     self.note_compactable();
-                }
-                if after.config.accepts_less_than(&before.config) {
-                    self.writes.restrict(&before.config, round);
                 }
                 let after = after.clone();
                 self.changes
@@ -314,6 +318,38 @@ impl Topic {
         gone
     }
 
+    /// Returns the last round that listed the topic, if this round has found it deleted.
+    pub fn deleted_after(&self) -> Option<Round> {
+        let mut changes = self.changes.iter();
+        let is_gone = changes.any(|(_, change)| matches!(change, WatchedChange::Gone(_)));
+        (is_gone && !self.has_vanished()).then_some(self.last_listed)
+    }
+
+    /// Returns the groups that no longer keep up with the topic, which has this `key`.
+    pub fn stopped_groups(&self, key: &TopicKey) -> Vec<(Subject, Stop)> {
+        let mut stopped = Vec::new();
+        // What was last seen of a topic that the watch cannot see still holds.
+        let is_unseen = matches!(self.presence, Presence::Missing | Presence::Hidden);
+        if !self.is_followed(key) && !is_unseen {
+            return stopped;
+        }
+        for (&index, partition) in &self.partitions {
+            for (group, progress) in &partition.groups {
+                let Some(stop) = progress.stop() else {
+                    continue;
+                };
+                let subject = Subject {
+                    activity: Activity::Group(group.clone()),
+                    topic: key.name.clone(),
+                    partition: Some(index),
+                };
+                let config = self.config.clone();
+                stopped.push((subject, Stop { config, ..stop }));
+            }
+        }
+        stopped
+    }
+
     /// Returns whether a broker lost it together with all other topics.
     pub fn has_vanished(&self) -> bool {
         self.dropped_by.values().any(|has_lost_all| *has_lost_all)
@@ -321,10 +357,6 @@ impl Topic {
 
     /// Records what is still open in its partitions, because they will not be polled again.
     pub fn finish(&mut self) {
-        if self.presence == Presence::Listed {
-            let stopped = self.writes.finish(&self.config);
-            self.changes.extend(stopped.map(|change| (None, change)));
-        }
         for (&index, partition) in &mut self.partitions {
             let changes = partition.finish().into_iter();
             self.changes

@@ -4,15 +4,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use plimsoll_checkers::history::events::{
-    Leadership, TopicConfig, TopicsFollowed, UncheckedReason, WatchEvent,
+    Activity, ClusterChange, Leadership, TopicConfig, TopicsFollowed, UncheckedReason, WatchEvent,
+    WatchedChange,
 };
 
 use super::Round;
+use super::acls::Acls;
+use super::changes::Changes;
 use super::groups::Groups;
+use super::nodes::Brokers;
 use super::partition::Partition;
 use super::poll::{Plan, Poll, Target, select};
+use super::quorum::Quorum;
+use super::stoppages::{Stop, Stoppages, Subject};
 use super::topic::{Presence, Topic};
-use super::view::{TopicKey, View};
+use super::view::{TopicKey, View, is_probe_topic};
+use super::writes::Writes;
 use crate::messages::PartitionMetadata;
 use crate::messages::bulk::ByPartition;
 
@@ -24,7 +31,7 @@ const SETTINGS_MIN: usize = 50;
 /// Two rounds that take longer than this, from the start of one to the end of the other, were delayed.
 const LATE_ROUND_NS: u64 = 10_000_000_000;
 
-/// The state of all topics but the run's own.
+/// The state of the nodes, and of all topics but the probes of watches.
 #[derive(Debug, Default)]
 pub(crate) struct Tracker {
     own_topic: String,
@@ -36,13 +43,22 @@ pub(crate) struct Tracker {
     views: BTreeMap<i32, View>,
     groups: Groups,
     stored_topics: Option<BTreeSet<String>>,
+    /// The writes to the topics that existed at the start, by name.
+    writes: BTreeMap<String, Writes>,
+    brokers: Brokers,
+    quorum: Quorum,
+    acls: Acls,
+    changes: Changes,
+    stoppages: Stoppages,
     /// The events that have not been taken yet.
     events: Vec<WatchEvent>,
 }
 
 impl Tracker {
-    pub fn new(own_topic: &str) -> Self {
+    /// `may_stop` has the names of the activities that are allowed to stop.
+    pub fn new(own_topic: &str, may_stop: Vec<String>) -> Self {
         Self {
+            stoppages: Stoppages::new(may_stop),
             own_topic: own_topic.to_owned(),
             ..Self::default()
         }
@@ -55,6 +71,7 @@ impl Tracker {
         let topics = self.topics.iter();
         let missing = topics.filter(|(_, topic)| topic.presence == Presence::Missing);
         let missing = BTreeSet::from_iter(missing.map(|(key, _)| key.name.clone()));
+        let is_informant = self.informant() == Some(broker);
         Plan {
             broker,
             round: self.round.number,
@@ -65,7 +82,31 @@ impl Tracker {
             missing_topics: Vec::from_iter(missing),
             known_groups: self.groups.known_to(broker),
             described_groups: self.unassigned_groups(broker),
+            reads_acls: is_informant && self.acls.is_due(self.round, self.is_ending),
+            reads_quorum: is_informant && self.quorum.is_due(self.round, self.is_ending),
         }
+    }
+
+    /// Returns the broker to ask about the cluster as a whole. While that finds no controller, the brokers
+    /// take turns, because only one of them may be cut off.
+    fn informant(&self) -> Option<i32> {
+        let brokers = self.brokers.responding();
+        if self.quorum.has_majority() == Some(false) {
+            return brokers
+                .get(self.round.number % brokers.len().max(1))
+                .copied();
+        }
+        brokers.first().copied()
+    }
+
+    /// Returns whether the broker with this id failed to respond in the last round.
+    pub fn is_down(&self, broker: i32) -> bool {
+        self.brokers.is_down(broker)
+    }
+
+    /// Returns whether this topic belongs to the run, or to another watch.
+    fn is_probe(&self, topic: &str) -> bool {
+        topic == self.own_topic || is_probe_topic(topic)
     }
 
     fn targets(&self, broker: i32, as_leader: bool) -> Option<ByPartition<Target>> {
@@ -91,8 +132,13 @@ impl Tracker {
                 .filter(|(key, topic)| topic.is_followed(key))
                 .filter(|(_, topic)| topic.first_leader() == Some(broker)),
         );
-        topics.sort_by_key(|(_, topic)| topic.config_round);
-        let mut count = topics.partition_point(|(_, topic)| topic.config_round.is_none());
+        // Those that cannot wait for their turn have `None`.
+        let last_read = |topic: &Topic| {
+            let round = topic.config_round?;
+            (!topic.has_new_removal()).then_some(round.number)
+        };
+        topics.sort_by_cached_key(|(_, topic)| last_read(topic));
+        let mut count = topics.partition_point(|(_, topic)| last_read(topic).is_none());
         if self.round.number % 2 == 1 {
             count = count.max((led_count / PARTITIONS_PER_SETTINGS).max(SETTINGS_MIN));
         }
@@ -116,6 +162,7 @@ impl Tracker {
 
     /// Adds the polls of one round, by broker id. `span_ns` is from its start to its end.
     pub fn add_round(&mut self, span_ns: Range<u64>, polls: &BTreeMap<i32, Poll>) {
+        let earlier_round = self.round;
         self.round = Round {
             number: self.round.number + 1,
             start_ns: span_ns.start,
@@ -153,7 +200,87 @@ impl Tracker {
                 topic.review(&key.name, &self.groups, &responding, self.round);
             }
         }
+        self.add_writes();
+        self.add_cluster(polls, earlier_round);
         self.collect_events();
+        let events = self
+            .stoppages
+            .review(self.stopped(), &self.changes, self.round);
+        self.events.extend(events);
+    }
+
+    fn add_writes(&mut self) {
+        // Among the topics with one name, one that exists replaces those that were deleted.
+        let mut by_name: BTreeMap<&String, &Topic> = BTreeMap::new();
+        for (key, topic) in &self.topics {
+            if topic.is_followed(key) || !by_name.contains_key(&key.name) {
+                by_name.insert(&key.name, topic);
+            }
+        }
+        for (name, topic) in by_name {
+            // Kafka's internal topics only reflect what its clients do.
+            if !self.has_baseline && !name.starts_with("__") {
+                self.writes.entry(name.clone()).or_default();
+            }
+            match (
+                self.writes.get_mut(name),
+                topic.presence,
+                topic.writable_end(),
+            ) {
+                (Some(writes), Presence::Listed, Some(end)) => writes.observe(end, self.round),
+                (Some(writes), Presence::Gone, _) if !topic.has_vanished() => {
+                    writes.observe_silence(self.round)
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Adds what the polls show about the nodes and the ACLs, and notes the topics that were deleted.
+    fn add_cluster(&mut self, polls: &BTreeMap<i32, Poll>, earlier: Round) {
+        let round = self.round;
+        self.brokers
+            .add_round(polls, (earlier, round), &mut self.changes);
+        for state in polls.values().filter_map(|poll| poll.quorum.as_ref()) {
+            self.quorum.observe(state, round);
+        }
+        for poll in polls.values().filter(|poll| poll.has_read_acls) {
+            for change in self
+                .acls
+                .observe(poll.acls.as_ref(), round, &mut self.changes)
+            {
+                self.events.push(WatchEvent {
+                    seen_ns: round.end_ns,
+                    topic: String::new(),
+                    topic_id: None,
+                    partition: None,
+                    config: TopicConfig::default(),
+                    change: WatchedChange::Acl(change),
+                    likely_cause: None,
+                });
+            }
+        }
+        for (key, topic) in &self.topics {
+            if let Some(last_listed) = topic.deleted_after() {
+                let change = ClusterChange::TopicDeleted(key.name.clone());
+                self.changes.add(change, last_listed, round);
+            }
+        }
+    }
+
+    /// Returns everything that was working, and is not as of the last round.
+    fn stopped(&self) -> Vec<(Subject, Stop)> {
+        let mut stopped = self
+            .quorum
+            .stopped(self.round, |id| self.brokers.is_down(id));
+        stopped.extend(self.brokers.stopped(self.round));
+        for (name, writes) in &self.writes {
+            stopped.extend(writes.stop(self.round).map(|stop| (writes_to(name), stop)));
+        }
+        for (key, topic) in &self.topics {
+            stopped.extend(topic.stopped_groups(key));
+        }
+        stopped
     }
 
     /// Replaces the view of `broker`, and returns the previous one.
@@ -164,7 +291,7 @@ impl Tracker {
                 name: name.clone(),
                 id: poll.metadata.topic_ids.get(name).cloned(),
             };
-            if *name != self.own_topic {
+            if !self.is_probe(name) {
                 let owned = self.add_partitions(broker, &key, poll);
                 view.owned.insert(name.clone(), owned);
             }
@@ -251,10 +378,21 @@ impl Tracker {
             let Some(topic) = key.and_then(|key| self.topics.get_mut(&key)) else {
                 continue;
             };
-            topic.config_round = Some(self.round.number);
-            if let Some(config) = config {
-                topic.configure(config);
+            let last_read = topic.config_round.replace(self.round);
+            let Some(config) = config else {
+                continue;
+            };
+            if let Some(last_read) = last_read
+                && !topic.config.changes(config).is_empty()
+            {
+                let change = ClusterChange::Settings {
+                    topic: name.clone(),
+                    before: topic.config.clone(),
+                    after: config.clone(),
+                };
+                self.changes.add(change, last_read, self.round);
             }
+            topic.configure(config);
         }
     }
 
@@ -281,6 +419,7 @@ impl Tracker {
                     topic_id: key.id.clone(),
                     partition,
                     config: topic.config.clone(),
+                    likely_cause: self.changes.cause_of(&key.name, &change),
                     change,
                 });
             }
@@ -298,6 +437,11 @@ impl Tracker {
         topics.flat_map(|topic| topic.partitions.values_mut())
     }
 
+    /// Returns whether the final check has begun.
+    pub fn is_ending(&self) -> bool {
+        self.is_ending
+    }
+
     /// Requires one more check of every known partition.
     pub fn begin_final_check(&mut self) {
         self.is_ending = true;
@@ -310,6 +454,7 @@ impl Tracker {
     pub fn finish(&mut self) {
         self.topics.values_mut().for_each(Topic::finish);
         self.collect_events();
+        self.events.extend(self.stoppages.finish());
     }
 
     /// Returns the events since the last call.
@@ -320,7 +465,7 @@ impl Tracker {
     /// Summarizes all rounds so far.
     pub fn followed(&self) -> TopicsFollowed {
         let listed = BTreeSet::from_iter(self.topics.keys().map(|key| &key.name));
-        let is_hidden = |name: &&String| **name != self.own_topic && !listed.contains(name);
+        let is_hidden = |name: &&String| !self.is_probe(name) && !listed.contains(name);
         let mut followed = TopicsFollowed {
             is_initial: !self.is_ending,
             topics: (!self.views.is_empty()).then_some(self.topics.len() as u64),
@@ -328,6 +473,7 @@ impl Tracker {
             hidden: (self.stored_topics.as_ref())
                 .map(|topics| topics.iter().filter(is_hidden).collect()),
             unread_groups: self.groups.unread(),
+            has_quorum: self.quorum.has_majority(),
             ..TopicsFollowed::default()
         };
         let (mut stale_groups, mut moved_groups) = (BTreeSet::new(), BTreeSet::new());
@@ -350,10 +496,23 @@ impl Tracker {
                 }
             }
         }
+        for (name, writes) in &self.writes {
+            if writes.is_silent() && !self.stoppages.contains(&writes_to(name)) {
+                followed.silent_topics.push(name);
+            }
+        }
         followed.stale_groups = stale_groups.into_iter().collect();
         followed.moved_groups = moved_groups.into_iter().collect();
         followed.silent_groups = silent_groups.into_iter().collect();
         followed
+    }
+}
+
+fn writes_to(topic: &str) -> Subject {
+    Subject {
+        activity: Activity::Writes,
+        topic: topic.to_owned(),
+        partition: None,
     }
 }
 
@@ -382,9 +541,6 @@ fn summarize(key: &TopicKey, topic: &Topic, followed: &mut TopicsFollowed) {
     }
     if !topic.is_followed(key) {
         return;
-    }
-    if topic.writes.have_stopped() && !name.starts_with("__") {
-        followed.silent_topics.push(name);
     }
     if let Some(fragility) = topic.fragility() {
         followed.fragile.entry(fragility).or_default().push(name);

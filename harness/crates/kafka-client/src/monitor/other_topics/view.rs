@@ -4,6 +4,21 @@ use std::collections::BTreeMap;
 
 use crate::messages::bulk::ByPartition;
 
+const PROBE_PREFIX: &str = "plimsoll-";
+const PROBE_DIGITS: usize = 8;
+
+/// Returns the name of a probe topic with this random `number`.
+pub fn probe_topic(number: u64) -> String {
+    format!("{PROBE_PREFIX}{number:0PROBE_DIGITS$x}")
+}
+
+/// Returns whether some watch has chosen this topic name for its probe.
+pub(super) fn is_probe_topic(name: &str) -> bool {
+    name.strip_prefix(PROBE_PREFIX).is_some_and(|number| {
+        number.len() >= PROBE_DIGITS && number.chars().all(|digit| digit.is_ascii_hexdigit())
+    })
+}
+
 /// A topic's name and id. Without ids, a recreated topic is recognized only if a poll misses it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct TopicKey {

@@ -1,55 +1,58 @@
-//! Finds a topic that has stopped getting records.
-//!
-//! Its producers may simply have finished. That is therefore a finding only if it coincides with a
-//! change of settings that refuses records.
+//! Finds a topic that was being written, and has stopped getting records.
 
-use plimsoll_checkers::history::events::{TopicConfig, WatchedChange};
+use plimsoll_checkers::history::events::Symptom;
 
-use super::Round;
-use super::rhythm::Rhythm;
+use super::rhythm::{Rhythm, is_reportable};
+use super::stoppages::Stop;
+use super::{INTERVAL_NS, Round};
 
-/// How the end of a topic has advanced.
+/// How the end of a topic has advanced. A topic that is created again continues it.
 #[derive(Debug, Default)]
 pub(super) struct Writes {
     /// The sum of the high watermarks, once all of them have been read.
     end: Option<i64>,
     rhythm: Rhythm,
-    /// The settings before the topic was changed to accept less, and the round that showed the change.
-    /// It is dropped if the writes go on.
-    restriction: Option<(TopicConfig, usize)>,
+    /// The time of the first round of the present silence.
+    silent_since_ns: u64,
 }
 
 impl Writes {
+    /// Adds a round in which the topic could take writes, and had this `end`.
     pub fn observe(&mut self, end: i64, round: Round) {
-        let Some(earlier) = self.end.replace(end) else {
+        match self.end.replace(end) {
+            Some(earlier) if end > earlier => self.rhythm.advance(),
+            Some(_) => self.observe_silence(round),
+            None => {}
+        }
+    }
+
+    /// Adds a round in which the topic got no records.
+    pub fn observe_silence(&mut self, round: Round) {
+        if round.is_final {
             return;
-        };
-        if end > earlier {
-            self.rhythm.advance();
-            // Writes have continued, so forget the restriction. The round right after the change
-            // does not count, because it can still show records that were written before it.
-            self.restriction
-                .take_if(|(_, seen)| round.number > *seen + 1);
-        } else if !round.is_final {
-            self.rhythm.silent_rounds += 1;
         }
+        if self.rhythm.silent_rounds == 0 {
+            self.silent_since_ns = round.end_ns;
+        }
+        self.rhythm.miss();
     }
 
-    /// Notes that the topic accepts less than with the `earlier` settings.
-    pub fn restrict(&mut self, earlier: &TopicConfig, round: Round) {
-        if !self.rhythm.is_long_silent() {
-            self.restriction = Some((earlier.clone(), round.number));
-        }
-    }
-
-    pub fn have_stopped(&self) -> bool {
+    /// Returns whether the silence is unusual, even if it may be chance.
+    pub fn is_silent(&self) -> bool {
         self.rhythm.is_broken() && self.rhythm.is_long_silent()
     }
 
-    /// Returns an event if the writes ended with a change that is still in force in `config`.
-    pub fn finish(&mut self, config: &TopicConfig) -> Option<WatchedChange> {
-        let (earlier, _) = self.restriction.take()?;
-        let is_refused = self.rhythm.is_broken() && config.accepts_less_than(&earlier);
-        is_refused.then_some(WatchedChange::WritesStopped { earlier })
+    /// Returns how the writes have stopped as of `round`, if they have or may have.
+    pub fn stop(&self, round: Round) -> Option<Stop> {
+        let rhythm = &self.rhythm;
+        if !is_reportable(rhythm.silent_rounds, round) || !rhythm.may_have_stopped() {
+            return None;
+        }
+        Some(Stop {
+            // The next record need not have been due when the silence began.
+            due_ns: self.silent_since_ns + rhythm.longest_pause() as u64 * INTERVAL_NS,
+            needs_cause: !rhythm.has_stopped(),
+            ..Stop::new(Symptom::NoRecords, self.silent_since_ns)
+        })
     }
 }

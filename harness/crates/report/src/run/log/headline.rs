@@ -4,7 +4,7 @@ use plimsoll_checkers::guarantees::{Flush, Replication, Scope};
 use plimsoll_checkers::history::Requirement;
 use plimsoll_checkers::other_topics::is_watched;
 use plimsoll_checkers::{
-    Anomaly, LogVerdict, LossCause, Measures, Permitted, Validity, log_anomalies,
+    Anomaly, LogVerdict, LossCause, Measures, Permitted, Property, Validity, log_anomalies,
 };
 
 use super::{at_risk, changes, loss_cause, other_topics};
@@ -79,6 +79,11 @@ fn inconclusive_watch(context: &Context<'_>, verdict: &LogVerdict) -> String {
     let measures = &verdict.measures;
     if measures.acked == 0 || measures.final_read_incomplete {
         return PROBE_NOT_CHECKED.to_owned();
+    }
+    // What has stopped is reason enough, and leads the headline.
+    let mut impacts = verdict.affected_topics.iter();
+    if impacts.any(|impact| impact.anomaly.has(Property::Stoppage)) {
+        return no_loss(context, verdict);
     }
     let goal = context.meta.header.fault_goal;
     let awaits_change = goal.is_some_and(|goal| goal.requires == Requirement::Change);

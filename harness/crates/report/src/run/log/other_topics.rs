@@ -4,7 +4,7 @@ use plimsoll_checkers::history::events::{NameList, TopicsFollowed, WatchEvent};
 use plimsoll_checkers::other_topics::{
     describe_change, first_names, is_watched, restart_warnings, summarize,
 };
-use plimsoll_checkers::{Finding, LogVerdict};
+use plimsoll_checkers::{Finding, LogVerdict, Property};
 
 use crate::document::{Block, Headline, Item, Section};
 use crate::outcome::Outcome;
@@ -19,29 +19,52 @@ fn findings(verdict: &LogVerdict) -> impl Iterator<Item = &Finding> {
     findings.filter(|finding| is_watched(finding.anomaly))
 }
 
-/// Starts `headline` with the worst finding in the user's topics, and puts the other findings into
-/// its explanation. The original text, which is about the probe topic, also moves to the
-/// explanation unless the probe topic lost records.
+/// Starts `headline` with the worst finding in the user's topics and with all that has stopped, and puts
+/// the other findings into its explanation. The original text, which is about the probe topic, also
+/// moves to the explanation unless the probe topic lost records.
 pub(super) fn lead(headline: &mut Headline, context: &Context<'_>, verdict: &LogVerdict) {
-    let sentences = summarize(&verdict.affected_topics);
-    let Some((worst, others)) = sentences.split_first() else {
+    let Some(worst) = verdict.affected_topics.first() else {
         return;
     };
-    let mut probe = std::mem::replace(&mut headline.text, worst.clone());
+    let impacts = verdict.affected_topics.iter().cloned();
+    let (main, others): (Vec<_>, Vec<_>) = impacts.partition(|impact| {
+        let is_worst =
+            (impact.anomaly, impact.is_unconfirmed) == (worst.anomaly, worst.is_unconfirmed);
+        is_worst || impact.anomaly.has(Property::Stoppage)
+    });
+    let main = join(summarize(&main), " ");
+    let mut probe = std::mem::replace(&mut headline.text, main.clone());
     if verdict.measures.lost_acked > 0 {
-        headline.text = format!("{worst} {}", std::mem::take(&mut probe));
+        headline.text = format!("{main} {}", std::mem::take(&mut probe));
     }
+    let others = summarize(&others);
     headline.explanation = join(others.iter().chain([&probe, &headline.explanation]), " ");
     headline.highlight.clear();
-    // An inconclusive result has no findings of its own to take a fix from.
-    if context.outcome == Outcome::Inconclusive
-        && let Some(recommendation) = findings(verdict).find_map(|found| found.recommendation)
-    {
-        let mut untested = verdict.not_tested.iter();
-        let is_specific = untested.any(|untested| untested.recommendation.is_some());
-        let to_conclude = text_if(is_specific, &headline.fix);
-        headline.fix = join([recommendation.to_string(), to_conclude], " ");
+    if context.outcome == Outcome::Inconclusive {
+        add_fixes(headline, verdict);
     }
+}
+
+/// Takes the fix of an inconclusive result from the worst finding, and from each kind of stoppage.
+fn add_fixes(headline: &mut Headline, verdict: &LogVerdict) {
+    let stoppages = findings(verdict).filter(|found| found.anomaly.has(Property::Stoppage));
+    let mut stoppages = Vec::from_iter(stoppages);
+    stoppages.dedup_by_key(|found| found.anomaly);
+    let worst = findings(verdict).find_map(|found| found.recommendation);
+    let mut fixes = Vec::from_iter(worst);
+    for fix in stoppages.iter().filter_map(|found| found.recommendation) {
+        if !fixes.contains(&fix) {
+            fixes.push(fix);
+        }
+    }
+    if fixes.is_empty() {
+        return;
+    }
+    let mut untested = verdict.not_tested.iter();
+    let is_specific = untested.any(|untested| untested.recommendation.is_some());
+    let to_conclude = text_if(is_specific, &headline.fix);
+    let fixes = fixes.iter().map(ToString::to_string);
+    headline.fix = join(fixes.chain([to_conclude]), " ");
 }
 
 /// Returns the sentences that qualify any headline. Empty if the run followed no other topics.
@@ -56,7 +79,7 @@ pub(super) fn summary(verdict: &LogVerdict) -> String {
     let result = match followed.topics {
         Some(0) => "No other topic was visible.".to_owned(),
         Some(topics) if is_clean => format!(
-            "In {}, the polls found no lost or skipped records, and no outage beyond a failover. They cannot see a write that a leader refuses, or a loss above the high watermark, as with acks=1.",
+            "In {}, the polls found no lost or skipped records, no outage beyond a failover, and nothing that stopped unexpectedly. They cannot see refused writes among others that succeed, or a loss above the high watermark, as with acks=1.",
             counted(topics, "other topic")
         ),
         _ => String::new(),
@@ -66,7 +89,7 @@ pub(super) fn summary(verdict: &LogVerdict) -> String {
         ("Deleted during the watch", &followed.deleted),
         ("Topics whose settings changed", &followed.reconfigured),
         (
-            "Topics that stopped getting records",
+            "Topics that went quiet, but may only be written now and then",
             &followed.silent_topics,
         ),
         (
@@ -106,6 +129,7 @@ pub(in crate::run) fn watched_topics(verdict: &LogVerdict) -> String {
     let maybe_hidden = "Topics that the client may not describe are invisible. Grant Describe on the cluster to have them named.";
     let notes = [
         elections(followed),
+        controllers(followed).to_owned(),
         text_if(followed.hidden.is_none(), maybe_hidden),
         listed(
             "Groups whose offsets were already outside the log",
@@ -138,6 +162,14 @@ fn events(context: &Context<'_>, verdict: &LogVerdict) -> [Block; 2] {
         Block::List(items.collect()),
         omission_note(total, limit, "event", "verdict.json and the history"),
     ]
+}
+
+fn controllers(followed: &TopicsFollowed) -> &'static str {
+    match followed.has_quorum {
+        Some(true) => "The controllers had a majority at the end.",
+        Some(false) => "The controllers had no majority at the end.",
+        None => "The controllers were not followed, because the brokers describe no KRaft quorum.",
+    }
 }
 
 fn elections(followed: &TopicsFollowed) -> String {

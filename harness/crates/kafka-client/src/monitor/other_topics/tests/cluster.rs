@@ -3,13 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::task::{Context, Poll, Waker};
 
-use plimsoll_checkers::history::events::TopicConfig;
+use plimsoll_checkers::history::events::{Acl, TopicConfig};
 use plimsoll_checkers::history::{History, Observation, Op};
 use plimsoll_checkers::other_topics::{describe_poll, restart_warnings};
 use plimsoll_checkers::{LogVerdict, check, evaluate, formats};
 
 use crate::codec::Api;
-use crate::messages::bulk::{BulkRequest, BulkResponse, ByPartition, CommittedOffset, ListedGroup};
+use crate::messages::bulk::{
+    BulkRequest, BulkResponse, ByPartition, CommittedOffset, ListedGroup, QuorumState,
+};
 use crate::messages::groups::{GroupDescription, GroupRequest, GroupResponse, MemberDescription};
 use crate::messages::{BrokerMetadata, ClusterMetadata, PartitionMetadata, Request, Response};
 use crate::monitor::other_topics::poll::{Broker, Unreachable, poll, select};
@@ -117,6 +119,13 @@ pub struct Cluster {
     /// The topics that the client may not describe.
     pub hidden: BTreeSet<String>,
     pub unsupported: Vec<Api>,
+    /// The brokers that advertise another port than their id.
+    pub ports: BTreeMap<i32, i32>,
+    /// The brokers that have left.
+    pub unlisted: BTreeSet<i32>,
+    pub acls: BTreeSet<Acl>,
+    /// The state of the controllers. With `None`, the request for it times out.
+    pub quorum: Option<QuorumState>,
 }
 
 impl Cluster {
@@ -192,9 +201,14 @@ impl Cluster {
             }))
         };
         let topics = self.logs.iter();
-        let (id, host, port) = (1, String::new(), 1);
+        let listed = (1..=3).filter(|id| !self.unlisted.contains(id));
+        let brokers = listed.map(|id| BrokerMetadata {
+            id,
+            host: "kafka".to_owned(),
+            port: self.ports.get(&id).copied().unwrap_or(id),
+        });
         ClusterMetadata {
-            brokers: vec![BrokerMetadata { id, host, port }],
+            brokers: brokers.collect(),
             topics: (topics.map(|(name, logs)| (name.clone(), partitions(logs)))).collect(),
             topic_ids: self.ids.clone(),
             ..ClusterMetadata::default()
@@ -240,6 +254,12 @@ impl Cluster {
                     Some((log.metadata.leader_epoch, log.elr.clone()))
                 }));
             }
+            BulkRequest::Acls => return BulkResponse::Acls(Some(self.acls.clone())),
+            BulkRequest::Quorum => {
+                return BulkResponse::Quorum(
+                    self.quorum.clone().unwrap_or(QuorumState::Leaderless),
+                );
+            }
             BulkRequest::StoredTopics => {
                 let names = self.logs.keys().chain(&self.hidden).cloned();
                 return BulkResponse::StoredTopics(Some(names.collect()));
@@ -254,6 +274,8 @@ struct Connection<'a> {
     requests: usize,
     /// The number of topics whose settings were requested.
     settings: usize,
+    /// The requests about the cluster as a whole, which `requests` leaves out.
+    cluster_requests: usize,
 }
 
 impl Broker for Connection<'_> {
@@ -262,7 +284,13 @@ impl Broker for Connection<'_> {
         if cluster.unsupported.contains(&Api::for_request(&request)) {
             return Ok(None);
         }
-        self.requests += 1;
+        match request {
+            Request::Bulk(BulkRequest::Acls | BulkRequest::Quorum) => self.cluster_requests += 1,
+            _ => self.requests += 1,
+        }
+        if request == Request::Bulk(BulkRequest::Quorum) && cluster.quorum.is_none() {
+            return Err(Unreachable);
+        }
         Ok(Some(match request {
             Request::Cluster { topics: true } => Response::Cluster(cluster.metadata()),
             Request::Bulk(request) => Response::Bulk(cluster.respond(self.id, &request)),
@@ -291,6 +319,8 @@ pub struct Watch {
     pub requests: Vec<usize>,
     /// For each round, the number of topics whose settings were requested.
     pub settings: Vec<usize>,
+    /// For each round, the requests for ACLs and controllers that all brokers together have received.
+    pub cluster_requests: Vec<usize>,
     /// What the watch has printed.
     pub lines: Vec<String>,
     /// The observations that have been recorded.
@@ -301,15 +331,22 @@ pub struct Watch {
 
 impl Watch {
     pub fn start(cluster: Cluster) -> Self {
+        Self::start_with(cluster, &[])
+    }
+
+    /// Starts a watch with these values of `--may-stop`.
+    pub fn start_with(cluster: Cluster, may_stop: &[&str]) -> Self {
+        let may_stop = may_stop.iter().map(|name| name.to_string()).collect();
         let mut watch = Self {
             cluster,
             stale: BTreeMap::new(),
             down: BTreeSet::new(),
             requests: Vec::new(),
             settings: Vec::new(),
+            cluster_requests: Vec::new(),
             lines: Vec::new(),
             ops: Vec::new(),
-            tracker: Tracker::new("own"),
+            tracker: Tracker::new("own", may_stop),
             now_ns: 0,
         };
         watch.rounds(2);
@@ -323,21 +360,24 @@ impl Watch {
     pub fn rounds(&mut self, count: usize) {
         for _ in 0..count {
             let mut polls = BTreeMap::new();
-            let (mut requests, mut settings) = (0, 0);
+            let (mut requests, mut settings, mut cluster_requests) = (0, 0, 0);
             for id in (1..=3).filter(|id| !self.down.contains(id)) {
                 let mut connection = Connection {
                     id,
                     cluster: self.stale.get(&id).unwrap_or(&self.cluster),
                     requests: 0,
                     settings: 0,
+                    cluster_requests: 0,
                 };
                 let poll = ready(poll(&mut connection, &self.tracker.plan(id)));
                 polls.insert(id, poll.unwrap());
                 requests = connection.requests.max(requests);
                 settings += connection.settings;
+                cluster_requests += connection.cluster_requests;
             }
             self.requests.push(requests);
             self.settings.push(settings);
+            self.cluster_requests.push(cluster_requests);
             self.now_ns += ROUND_NS;
             self.tracker.add_round(self.now_ns..self.now_ns, &polls);
             self.publish();

@@ -1,6 +1,6 @@
 //! Groups that miss records, and groups that only seem to.
 
-use plimsoll_checkers::{Anomaly, Validity};
+use plimsoll_checkers::{Anomaly, Recommendation, Validity};
 
 use super::cluster::{Cluster, Watch};
 use super::{assert_no_alarm, assert_unconfirmed, finding, headline, orders};
@@ -92,7 +92,7 @@ fn a_slow_consumer_that_purges_what_it_has_read_raises_no_alarm_when_it_catches_
 #[test]
 fn a_consumer_that_catches_up_after_a_pause_may_have_missed_only_what_was_removed() {
     let pause = |log_start| {
-        let mut watch = Watch::start(orders(&[1, 2]));
+        let mut watch = Watch::start_with(orders(&[1, 2]), &["topic:orders"]);
         for end in [310, 320, 330] {
             watch.cluster.orders().end = end;
             watch.cluster.commit("billing", end);
@@ -339,7 +339,7 @@ fn an_abandoned_group_raises_no_alarm_when_it_falls_further_behind_and_expires()
 
 #[test]
 fn a_group_that_its_coordinator_no_longer_reports_is_named() {
-    let mut watch = Watch::start(stopped());
+    let mut watch = Watch::start_with(stopped(), &["broker:2"]);
     watch.down.insert(2);
     watch.rounds(2);
     assert_eq!(assert_no_alarm(watch).unread_groups.names, ["billing"]);
@@ -365,4 +365,28 @@ fn a_topic_that_becomes_compacted_may_lose_the_backlog_of_a_group() {
     cluster.groups.clear();
     let expected = "Compaction may remove records from orders.";
     assert_eq!(assert_unconfirmed(compact(cluster)), expected);
+}
+
+#[test]
+fn the_fix_for_removed_records_depends_on_their_age_and_on_the_last_change() {
+    let fix = |log_start: i64, retention_ms: i64, retention_bytes: i64| {
+        let mut cluster = stopped();
+        cluster.config().retention_ms = Some(604_800_000);
+        cluster.config().retention_bytes = Some(retention_bytes);
+        let mut watch = Watch::start(cluster);
+        watch.step(|log| log.end = 6000);
+        watch.cluster.config().retention_ms = Some(retention_ms);
+        watch.step(|log| log.start = log_start);
+        watch.verdict().findings[0].recommendation.unwrap()
+    };
+    assert_eq!(fix(6000, 604_800_000, -1), Recommendation::CheckTimestamps);
+    assert_eq!(
+        fix(5000, 604_800_000, -1),
+        Recommendation::KeepUnconsumedRecords
+    );
+    assert_eq!(
+        fix(6000, 604_800_000, 1024),
+        Recommendation::KeepUnconsumedRecords
+    );
+    assert_eq!(fix(6000, 1000, -1), Recommendation::RestoreTopicSettings);
 }

@@ -2,13 +2,16 @@
 
 mod cluster;
 mod groups;
+mod lost_offsets;
 mod new_partitions;
+mod nodes;
 mod stalls;
 mod topics;
+mod writes;
 
 use plimsoll_checkers::history::events::TopicsFollowed;
 use plimsoll_checkers::other_topics::summarize;
-use plimsoll_checkers::{Anomaly, LogVerdict, Validity};
+use plimsoll_checkers::{Anomaly, LogVerdict, Recommendation, Validity};
 
 use self::cluster::{Cluster, Log, Watch};
 use crate::codec::Api;
@@ -19,6 +22,39 @@ fn orders(replicas: &[i32]) -> Cluster {
     cluster.create("orders", "first", [Log::new(replicas, 300)]);
     cluster.commit("billing", 200);
     cluster
+}
+
+/// Writes 10 records in each round, which `billing` commits if it `reads`.
+fn write(watch: &mut Watch, rounds: usize, reads: bool) {
+    for _ in 0..rounds {
+        let log = watch.cluster.orders();
+        log.end += 10;
+        let end = log.end;
+        if reads {
+            watch.cluster.commit("billing", end);
+        }
+        watch.rounds(1);
+    }
+}
+
+/// Returns a watch in which `billing` has kept up with a steady producer, up to offset 340.
+fn steady() -> Watch {
+    let mut watch = Watch::start(orders(&[1, 2]));
+    write(&mut watch, 4, true);
+    watch
+}
+
+/// Asserts that something has stopped. Returns the headline, the cause and the fix.
+#[track_caller]
+fn assert_stopped(mut watch: Watch) -> (String, String, Recommendation) {
+    let verdict = watch.verdict();
+    assert_eq!(verdict.valid(), Validity::Unknown, "{:?}", verdict.findings);
+    let fix = verdict.findings[0].recommendation.unwrap();
+    (
+        headline(&verdict),
+        verdict.reason().unwrap().to_owned(),
+        fix,
+    )
 }
 
 #[track_caller]
@@ -446,6 +482,7 @@ fn ten_thousand_partitions_cost_a_few_requests_per_round_and_add_nothing_to_the_
     }
     watch.rounds(2);
     assert_eq!(watch.requests[4..], [6, 7]);
+    assert!(watch.cluster_requests.iter().all(|count| *count <= 2));
     assert_eq!(watch.ops.len(), 1);
     let followed = assert_no_alarm(watch);
     assert_eq!((followed.partitions, followed.elections), (10_001, 10_001));
@@ -462,4 +499,22 @@ fn many_topics_take_turns_to_have_their_settings_read() {
     watch.rounds(20);
     assert_eq!(watch.settings[..6], [0, 1000, 0, 100, 0, 100]);
     watch.assert_printed("999 had changed min.insync.replicas from 1 to 2");
+}
+
+#[test]
+fn the_probe_of_another_watch_is_left_out_but_a_similar_name_is_not() {
+    let end_of = |name: &str| {
+        let mut cluster = orders(&[1]);
+        cluster.create(name, name, [Log::new(&[1], 500)]);
+        let mut watch = Watch::start(cluster);
+        watch.cluster.logs.remove(name);
+        watch.rounds(3);
+        watch
+    };
+    assert_eq!(
+        assert_no_alarm(end_of(&super::probe_topic(7))).topics,
+        Some(1)
+    );
+    let verdict = end_of("plimsoll-invoices").verdict();
+    assert_eq!(verdict.permitted, [Anomaly::RemovedRecords]);
 }

@@ -1,36 +1,16 @@
-//! Groups that stop reading, and topics that stop getting records.
+//! Groups that stop keeping up.
 
-use plimsoll_checkers::{Anomaly, Validity};
+use plimsoll_checkers::{Anomaly, Recommendation, Validity};
 
 use super::cluster::Watch;
-use super::{assert_no_alarm, assert_unconfirmed, headline, orders};
-
-/// Writes 10 records in each round, which `billing` commits if it `reads`.
-fn write(watch: &mut Watch, rounds: usize, reads: bool) {
-    for _ in 0..rounds {
-        let log = watch.cluster.orders();
-        log.end += 10;
-        let end = log.end;
-        if reads {
-            watch.cluster.commit("billing", end);
-        }
-        watch.rounds(1);
-    }
-}
-
-/// Returns a watch in which `billing` has kept up with a steady producer, up to offset 340.
-fn steady() -> Watch {
-    let mut watch = Watch::start(orders(&[1, 2]));
-    write(&mut watch, 4, true);
-    watch
-}
+use super::{assert_no_alarm, assert_stopped, assert_unconfirmed, headline, orders, steady, write};
 
 #[test]
 fn a_group_that_stops_committing_may_be_stuck_until_it_commits_again() {
     let stalled = || {
         let mut watch = steady();
         write(&mut watch, 12, false);
-        watch.assert_printed("group billing had committed nothing in orders-0 for at least 28.0 s");
+        watch.assert_printed("group billing had committed nothing in orders-0 since 24.5 s");
         watch
     };
     assert_eq!(
@@ -71,7 +51,8 @@ fn a_transaction_that_is_no_longer_than_an_earlier_one_is_no_stall() {
 #[test]
 fn a_few_offsets_at_the_end_of_a_quiet_log_are_no_stall() {
     let leave = |offsets: i64| {
-        let mut watch = steady();
+        let mut watch = Watch::start_with(orders(&[1, 2]), &["topic:orders"]);
+        write(&mut watch, 4, true);
         watch.cluster.orders().end += offsets;
         watch.rounds(12);
         watch
@@ -81,28 +62,131 @@ fn a_few_offsets_at_the_end_of_a_quiet_log_are_no_stall() {
 }
 
 #[test]
-fn a_group_that_is_stopped_or_may_commit_rarely_is_only_named() {
-    let mut stopped = steady();
-    stopped.cluster.group("billing").listed.is_empty = true;
-    for mut watch in [stopped, Watch::start(orders(&[1, 2]))] {
-        write(&mut watch, 12, false);
-        assert_eq!(assert_no_alarm(watch).silent_groups.names, ["billing"]);
+fn a_group_that_may_commit_rarely_is_only_named() {
+    let mut watch = Watch::start(orders(&[1, 2]));
+    write(&mut watch, 12, false);
+    assert_eq!(assert_no_alarm(watch).silent_groups.names, ["billing"]);
+}
+
+fn set_empty(watch: &mut Watch, is_empty: bool) {
+    watch.cluster.group("billing").listed.is_empty = is_empty;
+}
+
+#[test]
+fn a_consumer_that_exits_in_a_restart_is_announced_and_prevents_a_pass() {
+    let mut watch = steady();
+    watch.down.insert(3);
+    set_empty(&mut watch, true);
+    write(&mut watch, 2, false);
+    watch.down.clear();
+    write(&mut watch, 10, false);
+    watch.assert_printed("group billing had committed nothing in orders-0 since");
+    let (headline, cause, fix) = assert_stopped(watch);
+    assert_eq!(
+        headline,
+        "A group has lost its consumers, and no longer reads orders (120 records waiting, group billing)."
+    );
+    assert!(cause.contains("n3 stopped responding"), "{cause}");
+    assert!(cause.contains("--may-stop group:billing"), "{cause}");
+    assert_eq!(fix, Recommendation::RestartConsumers);
+}
+
+#[test]
+fn a_consumer_that_exits_shortly_before_the_end_prevents_a_pass() {
+    let mut watch = steady();
+    set_empty(&mut watch, true);
+    write(&mut watch, 4, false);
+    assert_eq!(watch.lines, [""; 0]);
+    assert_eq!(assert_stopped(watch).2, Recommendation::RestartConsumers);
+}
+
+#[test]
+fn a_group_that_is_restarted_passes_and_is_announced_only_if_that_takes_long() {
+    for (rounds, lines) in [(6, 0), (20, 2)] {
+        let mut watch = steady();
+        set_empty(&mut watch, true);
+        write(&mut watch, rounds, false);
+        set_empty(&mut watch, false);
+        write(&mut watch, 3, true);
+        assert_eq!(watch.lines.len(), lines, "{:?}", watch.lines);
+        assert_no_alarm(watch);
     }
 }
 
 #[test]
-fn writes_that_end_are_a_finding_only_if_the_topic_was_restricted_just_then() {
-    let restrict = |later_rounds| {
-        let mut watch = steady();
-        watch.cluster.config().max_message_bytes = Some(1024);
-        write(&mut watch, later_rounds, true);
-        watch.rounds(10);
-        watch.assert_printed("max.message.bytes from 1000000 to 1024, so it refuses larger");
+fn a_group_that_a_job_joins_now_and_then_raises_no_alarm() {
+    let mut cluster = orders(&[1, 2]);
+    cluster.group("billing").listed.is_empty = true;
+    let mut watch = Watch::start(cluster);
+    for _ in 0..3 {
+        write(&mut watch, 15, false);
+        set_empty(&mut watch, false);
+        write(&mut watch, 3, true);
+        set_empty(&mut watch, true);
+    }
+    write(&mut watch, 25, false);
+    assert_eq!(watch.lines, [""; 0]);
+    assert_no_alarm(watch);
+}
+
+#[test]
+fn a_group_that_came_and_went_during_the_watch_raises_no_alarm() {
+    let mut cluster = orders(&[1, 2]);
+    cluster.groups.clear();
+    let mut watch = Watch::start(cluster);
+    write(&mut watch, 10, true);
+    set_empty(&mut watch, true);
+    write(&mut watch, 20, false);
+    assert_no_alarm(watch);
+}
+
+#[test]
+fn an_abandoned_group_costs_no_request_for_open_transactions() {
+    let mut cluster = orders(&[2]);
+    cluster.group("billing").listed.is_empty = true;
+    let mut watch = Watch::start(cluster);
+    write(&mut watch, 20, false);
+    assert_eq!(watch.requests[20..], watch.requests[2..4]);
+}
+
+#[test]
+fn only_a_group_that_is_named_may_stop() {
+    let exit = |may_stop| {
+        let mut watch = Watch::start_with(orders(&[1, 2]), &[may_stop]);
+        write(&mut watch, 4, true);
+        set_empty(&mut watch, true);
+        write(&mut watch, 12, false);
         watch
     };
-    assert_eq!(
-        assert_unconfirmed(restrict(0)),
-        "A change of settings may have stopped the writes to orders."
+    for name in ["group:billing", "group:bill*"] {
+        let watch = exit(name);
+        watch.assert_printed("which --may-stop allows");
+        assert_no_alarm(watch);
+    }
+    for name in ["group:bill", "topic:billing"] {
+        assert_stopped(exit(name));
+    }
+}
+
+#[test]
+fn a_lag_that_keeps_growing_is_a_stop_and_one_that_shrinks_is_not() {
+    let read = |burst: i64, read_per_round: i64| {
+        let mut watch = steady();
+        watch.cluster.orders().end += burst;
+        for round in 1..=30 {
+            watch
+                .cluster
+                .commit("billing", 340 + round * read_per_round);
+            write(&mut watch, 1, false);
+        }
+        watch
+    };
+    let (headline, ..) = assert_stopped(read(0, 2));
+    assert!(
+        headline.starts_with("A group no longer keeps up with orders"),
+        "{headline}"
     );
-    assert_eq!(assert_no_alarm(restrict(5)).silent_topics.names, ["orders"]);
+    let catching_up = read(5000, 20);
+    assert_eq!(catching_up.lines, [""; 0]);
+    assert_no_alarm(catching_up);
 }
