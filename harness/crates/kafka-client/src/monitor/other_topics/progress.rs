@@ -377,7 +377,8 @@ impl Progress {
             self.stall.has_grown(waiting.end) || waiting.end - waiting.start > self.pace.step_max;
         let is_unusual = rhythm.has_stopped() || rhythm.is_broken() && self.stall.is_long();
         // Members that have returned to a stopped group have yet to show that they work.
-        (is_unusual && has_work || self.stall.stop().is_some()).then_some(Symptom::NoCommits(waiting))
+        (is_unusual && has_work || self.stall.stop().is_some())
+            .then_some(Symptom::NoCommits(waiting))
     }
 
     fn symptom_without_members(&self, waiting: Range<i64>, commit: Commit) -> Option<Symptom> {
