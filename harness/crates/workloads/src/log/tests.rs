@@ -761,7 +761,9 @@ fn an_existing_cluster_is_read_from_its_leaders_if_followers_cannot_be() {
             reads_only_leaders: true,
             ..FakeCluster::healthy()
         };
-        let mut session = session_with(config(0, false), LogWorkload::on_external_cluster);
+        let mut session = session_with(config(0, false), |workload| {
+            workload.on_external_cluster(false)
+        });
         let mut ops = Vec::new();
         drive(&mut session, &mut fake, &mut ops);
         let unread = ops.iter().filter(|op| op.f == "replica-unread");
