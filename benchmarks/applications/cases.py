@@ -121,6 +121,12 @@ def pool(variant):
     return ["--app", f"{go('pool', '0.4.51', 'github.com/segmentio/kafka-go@v0.4.51')} {variant}"]
 
 
+def ledger(variant):
+    app = f"{go('ledger', '1.62.0', 'github.com/IBM/sarama@v1.62.0')} {variant}"
+    topics = ["--input", "transfers", "--output", "bookings", "--set", "input-has=aborted-transactions,tombstones"]
+    return ["--app", app, *topics, "--record-template", '{"transfer":{id},"cents":120}']
+
+
 def bytewax(environment=""):
     run = f"{venv('bytewax==0.21.1')} -B -m bytewax"
     app = f"{environment} PYTHONPATH={SERVICES}/python {run}.run bytewax_copy:flow -r $STATE -s 1 -b 0"
@@ -217,7 +223,7 @@ CASES = [
     ("fixed_address", None, lambda: python("fixed_address")),
     *twins("dual_write", "skipped-redelivery", outbox, "TABLE=outbox"),
     *twins("wrong_payload", "wrong-after-takeover", lambda: ["--record-template", ORDER, "--output-id", "json:/order"]),
-    ("wrong_payload avro", "unknown-without-ids", lambda: [*python("wrong_payload", "buggy", environment="FORMAT=avro"), "--record-template", ORDER]),
+    ("wrong_payload avro", "wrong-after-takeover", lambda: [*python("wrong_payload", "buggy", environment="FORMAT=avro"), "--record-template", ORDER]),
     ("fanout buggy", EARLY_COMMIT, lambda: fanout("buggy")),
     ("fanout correct", None, lambda: fanout("correct")),
     *twins("window", "committed-before-flush"),
@@ -245,6 +251,8 @@ CASES = [
     ("tool transactional unfenced", "unfenced-transaction", lambda: transactional("buggy", "BUG=unfenced")),
     ("tool transactional open", "transaction-across-rebalance", lambda: transactional("buggy", "BUG=open")),
     ("tool transactional correct", None, lambda: transactional("correct")),
+    ("tool ledger naive", "processed-aborted-input stopped-at-offset-gap failed-at-tombstone", lambda: ledger("naive")),
+    ("tool ledger correct", None, lambda: ledger("correct")),
     ("tool sarama 1.41", "overtaken-retry", lambda: sarama("1.41.0")),
     ("tool sarama 1.62 idempotent", None, lambda: sarama("1.62.0", "idempotent")),
     ("tool bytewax 5 s", "ignored-delivery-error", lambda: bytewax("SEND_TIMEOUT_MS=5000")),

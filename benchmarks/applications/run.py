@@ -57,8 +57,10 @@ def audit(binary, options, expected, out):
     if not process.stdout:
         return False, f"no result (exit code {process.returncode})"
     result = json.loads(process.stdout)
-    names = lambda valid: [it["name"] for it in result["incidents"] if it["valid"] == valid]
-    causes = [finding["example"]["kind"] for finding in result.get("findings", [])]
+    names = lambda valid: [it["name"] for it in result["incidents"] if it["valid"] == valid and it["name"] not in hypothetical]
+    # What would happen if the input had tombstones, for example, counts only for a service whose options say that it has.
+    hypothetical = [it["name"] for it in result["incidents"] if it.get("depends_on_input")]
+    causes = [it["example"]["kind"] for it in result.get("findings", []) if it["incidents"] != hypothetical]
     lists = [("causes", causes), ("failed", names(False)), ("not tested", names("unknown"))]
     parts = [f"{label} {', '.join(items)}" for label, items in lists if items]
     is_right = bool(causes) and set(causes) <= set(expected.split()) if expected else process.returncode == 0

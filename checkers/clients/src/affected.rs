@@ -40,6 +40,10 @@ pub(super) enum Affected {
     CommitOneShort(i64),
     /// They were committed before they were written.
     CommitTooFar(Vec<i64>),
+    /// The commits stopped at the gap in the offsets that precedes this input.
+    AfterGap(i64),
+    /// The violation is about the records of an aborted transaction, which are not inputs.
+    Aborted,
     /// The inputs are unknown, because the outputs have no ids.
     Anonymous,
     /// The violation is not about particular inputs.
@@ -60,9 +64,10 @@ impl Affected {
             | Self::Moved { id, .. }
             | Self::Stuck { id, .. }
             | Self::CrashLoop(id)
+            | Self::AfterGap(id)
             | Self::CommitOneShort(id)
             | Self::Livelock { id, .. } => std::slice::from_ref(id),
-            Self::LostWithoutIds { .. } | Self::Anonymous | Self::Other => &[],
+            Self::LostWithoutIds { .. } | Self::Aborted | Self::Anonymous | Self::Other => &[],
         }
     }
 }

@@ -8,7 +8,7 @@ use plimsoll_checkers_core::guarantees::{Guarantees, Scope};
 use plimsoll_checkers_core::history::events::topic_of;
 use plimsoll_checkers_core::history::pipeline::{
     CommittedOffsets, Consuming, ControlRuns, Drain, EndOffsets, FEEDER, FINAL_READER,
-    InputDescription, Join, OutputKeys, PartitionRead, PipelineInfo, Resent,
+    InputDescription, IrregularInput, Join, OutputKeys, PartitionRead, PipelineInfo, Resent,
 };
 use plimsoll_checkers_core::history::request_log::Request;
 use plimsoll_checkers_core::history::{
@@ -45,6 +45,10 @@ pub(crate) struct Facts<'h> {
     pub input_log: FinalRead<'h>,
     /// The final contents of the output topic or sink.
     pub output_log: FinalRead<'h>,
+    /// What the harness wrote to the input besides the inputs, in order of time.
+    pub irregular: Vec<Observed<'h, IrregularInput>>,
+    /// The ids of those records that have an output. These outputs are not in `output_log`.
+    pub irregular_outputs: BTreeSet<i64>,
     /// The keys of the output that the user named, if its order is checked.
     pub output_keys: Vec<Observed<'h, OutputKeys>>,
     /// The observed committed offsets, in order of time.
@@ -135,7 +139,10 @@ impl<'h> Facts<'h> {
             Some(topic) => topic_of(partition) == topic,
             None => partition == SINK,
         };
-        let output_log = FinalRead::new(history, header, is_output)?;
+        let mut output_log = FinalRead::new(history, header, is_output)?;
+        let irregular = Observed::<IrregularInput>::all(history)?;
+        let irregular_ids = irregular.iter().flat_map(|written| &written.ids);
+        let irregular_outputs = output_log.remove(&irregular_ids.copied().collect());
         let drain = Observed::<Drain>::all(history)?.pop();
         let consuming = Observed::<Consuming>::all(history)?;
         let mut facts = Self {
@@ -150,6 +157,8 @@ impl<'h> Facts<'h> {
             inputs: inputs(history),
             input_log,
             output_log,
+            irregular,
+            irregular_outputs,
             output_keys: Observed::all(history)?,
             commits: Observed::all(history)?,
             end_offsets: Observed::all(history)?,
@@ -459,6 +468,16 @@ impl<'h> FinalRead<'h> {
                 .iter()
                 .map(|&(offset, id)| StoredRecord { offset, id, op }),
         );
+    }
+
+    /// Removes the records with these `ids`, and returns those of the ids that had any.
+    fn remove(&mut self, ids: &BTreeSet<i64>) -> BTreeSet<i64> {
+        let mut found = BTreeSet::new();
+        for records in self.partitions.values_mut() {
+            let removed = records.extract_if(.., |record| ids.contains(&record.id));
+            found.extend(removed.map(|record| record.id));
+        }
+        found
     }
 
     /// Returns the records of `partition`, in offset order.

@@ -67,7 +67,9 @@ mod time;
 mod txn;
 mod verdict;
 
-pub use app::{Expected, Expiries, describe_control_runs, is_reproduced, learn_control_runs};
+pub use app::{
+    Expected, Expiries, describe_control_runs, gap_patience_ms, is_reproduced, learn_control_runs,
+};
 
 pub use facts::SINK;
 pub(crate) use facts::{Facts, FinalRead, Input, InputKey, StoredRecord};

@@ -338,6 +338,11 @@ fn request(verb: &str, ids: Vec<i64>) -> Request {
             Some(&records),
             Some(&records),
         ),
+        "fetch-committed" => {
+            let mut fetch = forwarded(Api::Fetch, "input-0");
+            fetch.fields.is_read_committed = true;
+            (fetch, Some(&records), Some(&records))
+        }
         "send" | "forward" => (send(-1), Some(&ok), Some(&ok)),
         "send-weak" => (send(1), Some(&ok), Some(&ok)),
         "send-unanswered" => (send(-1), Some(&ok), None),

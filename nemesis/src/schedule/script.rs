@@ -46,6 +46,8 @@ pub enum Feed {
     Trickle,
     /// A backlog with one unreadable record in the middle.
     Malformed,
+    /// A gap in the offsets, an aborted transaction and a tombstone, each followed by a few records.
+    Irregular,
 }
 
 /// What the clients under test do: the producers of the log workload, or the members of a group.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::pipeline::{
-    ControlRuns, Output, Shape, SideRole, Sum, is_streams_topic,
+    ControlRuns, Output, RecordForm, Shape, SideRole, Sum, is_streams_topic,
 };
 use plimsoll_checkers_core::history::{History, HistoryError};
 use plimsoll_checkers_core::statistics::{and_list, seconds, with_separators};
@@ -157,7 +157,9 @@ fn learn_from_first(run: &ControlRun<'_>) -> Result<ControlRuns, HistoryError> {
     let facts = &run.facts;
     let requests = run.requests.as_ref();
     let intervals_ms = run.commit_intervals_ms();
+    let form = facts.history.observations::<RecordForm>().next_back();
     let mut learned = ControlRuns {
+        form: form.map(|(_, form)| form).unwrap_or_default(),
         inputs: run.input_count(),
         first_id: facts.first_id.unwrap_or(0),
         join: facts.join(),
@@ -276,13 +278,36 @@ fn describe_other_topics(control_runs: &ControlRuns) -> Vec<String> {
     sentences
 }
 
+/// Returns sentences without periods about what plimsoll has found out about the records.
+fn describe_form(form: &RecordForm) -> Vec<String> {
+    let mut sentences = Vec::new();
+    if let Some(registry) = &form.registry {
+        sentences.push(format!("The schemas come from the registry at {registry}"));
+    }
+    if let Some(problem) = &form.decoding_problem {
+        sentences.push(format!("Some records cannot be decoded, because {problem}"));
+    }
+    if let Some(pointer) = &form.input_id {
+        sentences.push(format!("Each input gets its id in the field {pointer}"));
+    }
+    if let Some(place) = &form.output_id {
+        sentences.push(format!(
+            "The outputs have the ids of their inputs at {place}"
+        ));
+    }
+    sentences
+}
+
 /// Describes `control_runs` in sentences. The first starts in lowercase, and the last has no period.
 pub fn describe_control_runs(control_runs: &ControlRuns) -> String {
     let shape = describe_shape(control_runs);
     if matches!(control_runs.shape, Shape::Unknown | Shape::Unreliable(_)) {
-        return shape;
+        return [vec![shape], describe_form(&control_runs.form)]
+            .concat()
+            .join(". ");
     }
     let mut sentences = vec![format!("without faults, {shape}")];
+    sentences.extend(describe_form(&control_runs.form));
     if control_runs.join.is_used() {
         sentences.push("Each id is sent to every input topic, as for a join".to_owned());
     }

@@ -50,6 +50,7 @@ mod difference;
 mod early_commits;
 mod expected;
 mod idempotency;
+mod irregular;
 mod learn;
 mod log;
 mod misplaced_commit;
@@ -82,6 +83,7 @@ use plimsoll_checkers_core::verdict::Unit;
 pub use self::contents::is_reproduced;
 use self::early_commits::EarlyCommits;
 pub use self::expected::Expected;
+pub use self::irregular::gap_patience_ms;
 pub use self::learn::{describe_control_runs, learn_control_runs};
 use self::log::Logs;
 use self::other_outputs::OtherOutputs;
@@ -107,6 +109,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
     let other_outputs = OtherOutputs::check(facts, &logs, &expectation)?;
     stall::check(facts, requests.as_ref(), &logs, verdict);
     crash_loop::check_without_offset(facts, &logs, verdict);
+    irregular::check(facts, verdict);
     // Inputs that are still missing from another output did not just wait for the restart.
     if !other_outputs.have_loss() {
         restart::check(facts, verdict)?;

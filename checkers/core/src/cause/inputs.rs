@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{CauseKind, Practices};
 use crate::finding::Anomaly;
+use crate::history::pipeline::Irregularity;
 use crate::history::request_log::Reply;
 
 /// The violations of one run of an application that have the same anomaly and cause.
@@ -72,6 +73,8 @@ pub enum Step {
     /// An input with which this one is to be joined was acknowledged, at this offset of this
     /// partition.
     PartWritten(String, i64),
+    /// The harness wrote an irregularity at this offset of this partition.
+    Irregular(Irregularity, String, i64),
     /// An input that is not a record of a topic was accepted.
     Accepted,
     /// The instance received the offsets in this range, whose end is exclusive.

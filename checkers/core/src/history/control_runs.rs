@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::join::Join;
+use super::record_form::RecordForm;
 use super::side_topic::SideRole;
 use crate::cause::{CauseSummary, Practices};
 
@@ -98,6 +99,8 @@ pub struct ControlRuns {
     pub first_id: i64,
     /// Which inputs share an id and a key.
     pub join: Join,
+    /// Where the records have their ids, and how they are encoded.
+    pub form: RecordForm,
     /// How the outputs relate to the inputs.
     pub shape: Shape,
     /// Whether each output has a total, and came too slowly to show whether a cache merges outputs.

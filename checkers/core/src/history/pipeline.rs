@@ -13,8 +13,10 @@ pub use super::Observation;
 pub use super::control_runs::{ControlRuns, Output, OutputsPerInput, RestingCommit, Shape, Sum};
 use super::error::OpError;
 pub use super::input_description::InputDescription;
+pub use super::irregular_input::{IrregularInput, Irregularity};
 pub use super::join::Join;
 use super::observation::fields;
+pub use super::record_form::RecordForm;
 pub use super::side_topic::{SideRole, is_streams_topic};
 use super::{Op, Outcome};
 use crate::guarantees::Delivery;
@@ -376,6 +378,8 @@ super::observation::observations! {
     PartitionRead = "partition-read",
     Eviction = "eviction",
     Malformed = "malformed",
+    IrregularInput = "irregular-input",
+    RecordForm = "record-form",
     Resent = "resent",
     DeepBacklog = "deep-backlog",
     FullBacklog = "full-backlog",

@@ -177,6 +177,9 @@ pub struct Fields {
     /// The offset after the last fetched record.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub end_offset: Option<i64>,
+    /// Whether a Fetch request has `isolation.level=read_committed`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_read_committed: bool,
     /// The group's generation, or the member epoch (KIP-848).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub generation: Option<i32>,

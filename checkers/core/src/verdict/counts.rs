@@ -65,6 +65,8 @@ counts! {
     gone_count,
     /// Operations whose outcome is unknown.
     info_count,
+    /// The kinds of irregularity, such as tombstones, that an application's input had.
+    irregular_count,
     /// The keys that were checked.
     keys_count,
     /// Acknowledged writes that were lost.

@@ -3,10 +3,11 @@
 use plimsoll_checkers::clients::describe_control_runs;
 use plimsoll_checkers::history::pipeline::ControlRuns;
 use plimsoll_checkers::{Conclusion, Validity};
-use plimsoll_report::ChangedTimers;
+use plimsoll_report::{ChangedTimers, Outcome};
 use plimsoll_run::FinishedRun;
 use plimsoll_spec::options::{Key, Overrides};
 
+use super::catalog::application::IRREGULAR_INPUT;
 use super::catalog::{self, BETWEEN_SITES, Catalog};
 use super::change::{self, Change, Scope};
 use super::early_commits::EarlyCommits;
@@ -43,7 +44,12 @@ pub(crate) fn evaluate(
 
     let planned = || records.iter().filter(|record| manifest.plans(&record.key));
     let measured = || planned().filter_map(AuditRecord::finished);
-    let setup = measured().next();
+    // `irregular-input` may run on another system than the rest of the audit.
+    let usual = planned().filter(|record| record.key.incident != IRREGULAR_INPUT);
+    let setup = usual
+        .filter_map(AuditRecord::finished)
+        .chain(measured())
+        .next();
     // The sites of a compose cluster are known only after a run. If it has fewer than two, drop the
     // incidents that need a link between sites, instead of listing each as not applicable.
     if !manifest.are_required && setup.is_some_and(|run| run.facts.site_count < 2) {
@@ -109,16 +115,23 @@ pub(crate) fn evaluate(
 
 fn incident_result(log: &mut RunLog<'_>, name: &str) -> IncidentResult {
     let manifest = log.manifest;
-    let (summary, _) = log.summarize(name, &[]);
-    let baseline = manifest.baseline.as_ref();
-    let regression = baseline
-        .and_then(|before| baseline::regression(before.get(name), &summary, &manifest.thresholds));
+    let (mut summary, _) = log.summarize(name, &[]);
     let record = log.decided_by(name, &summary);
     let run = record.and_then(AuditRecord::finished);
+    let baseline = manifest.baseline.as_ref();
+    let mut regression = baseline
+        .and_then(|before| baseline::regression(before.get(name), &summary, &manifest.thresholds));
+    let mut fails_audit = regression.is_some() || baseline.is_none() && summary.is_invalid();
+    let depends_on_input = run.is_some_and(|run| manifest.depends_on_input(run));
+    if depends_on_input && let Some(effect) = summary.result.effect() {
+        summary.combined.result = Outcome::Permitted(effect);
+        (regression, fails_audit) = (None, false);
+    }
     IncidentResult {
         name: name.to_owned(),
         title: catalog::title(name, &manifest.overrides.options()),
-        fails_audit: regression.is_some() || baseline.is_none() && summary.is_invalid(),
+        fails_audit,
+        depends_on_input,
         summary,
         regression,
         recommendation: None,

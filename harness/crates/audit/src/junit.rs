@@ -75,7 +75,7 @@ fn test_result(manifest: &AuditManifest, incident: &IncidentResult) -> TestResul
     match manifest.coverage(summary) {
         Coverage::NotTested(reason) => result(Outcome::Inconclusive, true, reason.to_string()),
         // It failed as it did in the baseline.
-        Coverage::Exercised if summary.is_invalid() => {
+        Coverage::Exercised if summary.is_invalid() && !incident.depends_on_input => {
             result(Outcome::KnownFindings, false, incident.reasons())
         }
         Coverage::Exercised => result(summary.result, false, incident.reasons()),

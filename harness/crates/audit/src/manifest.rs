@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use plimsoll_checkers::{Coverage, Reason, Validity};
 use plimsoll_clusters::copy::SettingsFile;
+use plimsoll_run::FinishedRun;
 use plimsoll_spec::options::{Key, Overrides, Setting, shell_quote};
 use serde::{Deserialize, Serialize};
 
@@ -68,6 +69,16 @@ impl AuditManifest {
             Some(Validity::Valid | Validity::Invalid) => return Coverage::Exercised,
         };
         Coverage::NotTested(missing.into())
+    }
+
+    /// Returns whether `run` failed only at irregularities of its input that the user did not ask for. Most
+    /// applications cannot handle all of them, and most topics never have them.
+    pub(crate) fn depends_on_input(&self, run: &FinishedRun) -> bool {
+        let is_asked_for = self.are_required || self.overrides.contains(Key::InputHas);
+        let mut causes = run.pipeline.input_causes.iter().peekable();
+        !is_asked_for
+            && causes.peek().is_some()
+            && causes.all(|cause| cause.kind.irregularity().is_some())
     }
 
     /// Returns why `incident` would be milder in the copy than in the cluster that a file describes.

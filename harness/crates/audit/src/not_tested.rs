@@ -94,7 +94,11 @@ fn untested_incident(run: &FinishedRun) -> Option<Reason> {
     if let Some(untested) = &run.not_tested {
         return Some(Reason::quoted(&untested.missing));
     }
-    if run.totals.faults.unwrap_or(0) == 0 && run.pipeline.malformed_count.is_none() {
+    let unusual_inputs = run
+        .pipeline
+        .malformed_count
+        .or(run.pipeline.irregular_count);
+    if run.totals.faults.unwrap_or(0) == 0 && unusual_inputs.is_none() {
         return Some(Reason::IncidentWithoutFault);
     }
     if run.pipeline.missed_count.is_some() {

@@ -30,7 +30,10 @@ impl PlanProgress<RunKey> for AuditManifest {
 
     fn describe(&self, record: &AuditRecord) -> String {
         let name = self.name(&record.key);
-        let result = IncidentSummary::new(&[record], 1, &self.thresholds).audit_label();
+        let result = match record.finished() {
+            Some(run) if self.depends_on_input(run) => "depends on your input".to_owned(),
+            _ => IncidentSummary::new(&[record], 1, &self.thresholds).audit_label(),
+        };
         let time = duration_ms(record.wall_ms as f64);
         let map = record.finished().and_then(|run| run.site_map.as_ref());
         match map.and_then(SiteMap::mirror_direction) {

@@ -112,6 +112,9 @@ pub(crate) struct IncidentResult {
     pub regression: Option<baseline::Regression>,
     /// Whether the incident makes the audit fail.
     pub fails_audit: bool,
+    /// Whether it failed only at something that the user has not said the application's input has.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub depends_on_input: bool,
     pub recommendation: Option<Recommendation>,
     /// The command that repeats the run that decided the result. `None` if the incident cannot run.
     pub replay: Option<String>,
@@ -132,6 +135,8 @@ impl IncidentResult {
     pub(crate) fn label(&self) -> String {
         if self.regression.is_some() {
             format!("{}; regression", self.summary.result)
+        } else if self.depends_on_input {
+            format!("{}; depends on your input", self.summary.result)
         } else if self.summary.is_invalid() && !self.fails_audit {
             format!("{}; as in the baseline", self.summary.audit_label())
         } else {

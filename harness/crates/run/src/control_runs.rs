@@ -11,7 +11,7 @@ use nix::sys::time::TimeValLike;
 use plimsoll_checkers::Anomaly;
 use plimsoll_checkers::clients::{describe_control_runs, learn_control_runs};
 use plimsoll_checkers::history::History;
-use plimsoll_checkers::history::pipeline::{ControlRuns, Join};
+use plimsoll_checkers::history::pipeline::{ControlRuns, Join, RecordForm};
 use plimsoll_clusters::{capabilities, random_seed, resolve};
 use plimsoll_console::progress::Activity;
 use plimsoll_engine::duration::Duration;
@@ -20,6 +20,7 @@ use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::usage::{UsageError, unsupported};
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{FaultSet, Key, Options, Overrides, Setting};
+use plimsoll_workloads::app::OutputId;
 
 use crate::child::{Child, child_spec};
 use crate::control_runs_file::{read_control_runs, write_control_runs};
@@ -129,8 +130,12 @@ pub fn record_control_runs(
         fs::create_dir_all(dir)?;
         let start = Instant::now();
         let cpu_at_start = cpu_of_children();
-        let first = run_first(&calm, &draft, dir, interrupted)?;
+        let mut first = run_first(&calm, &RecordForm::default(), &draft, dir, interrupted)?;
         let mut control_runs = learn_control_runs(&first, None)?;
+        if let Some(form) = search_for_ids(&calm, &control_runs, &draft, dir, interrupted)? {
+            first = run_first(&calm, &form, &draft, dir, interrupted)?;
+            control_runs = learn_control_runs(&first, None)?;
+        }
         if control_runs.needs_all_inputs() {
             write_control_runs(&draft, &control_runs)?;
             control_runs = learn_control_runs(&first, Some(&run(&calm, dir, interrupted)?))?;
@@ -154,6 +159,7 @@ pub fn record_control_runs(
 /// does not join them, and is then repeated with an id for each input.
 fn run_first(
     calm: &Overrides,
+    form: &RecordForm,
     draft: &Path,
     out: &Path,
     interrupted: &AtomicBool,
@@ -164,6 +170,7 @@ fn run_first(
     let run_with = |join: Join| -> anyhow::Result<History> {
         let settings = ControlRuns {
             join,
+            form: form.clone(),
             ..ControlRuns::default()
         };
         write_control_runs(draft, &settings)?;
@@ -180,6 +187,60 @@ fn run_first(
         }
     }
     run_with(Join::default())
+}
+
+/// Returns where the records have their ids, if the `first` control run had none and a short run finds them.
+///
+/// If the user's own records have no placeholder, there is a run for each field that may be their id.
+fn search_for_ids(
+    calm: &Overrides,
+    first: &ControlRuns,
+    draft: &Path,
+    out: &Path,
+    interrupted: &AtomicBool,
+) -> anyhow::Result<Option<RecordForm>> {
+    let options = calm.options();
+    if first.has_ids || options.output_choice().properties().holds_lines {
+        return Ok(None);
+    }
+    let candidates = first.form.input_id_candidates.iter().cloned();
+    let mut input_ids = Vec::from_iter(candidates.map(Some));
+    if matches!(options.output_id, OutputId::Value) {
+        input_ids.push(None);
+    }
+    for input_id in input_ids {
+        let settings = ControlRuns {
+            join: first.join,
+            form: RecordForm {
+                input_id,
+                is_search: true,
+                registry: first.form.registry.clone(),
+                ..RecordForm::default()
+            },
+            ..ControlRuns::default()
+        };
+        write_control_runs(draft, &settings)?;
+        let form = match run(
+            &calm.clone().with(Setting::AppInstances(1)),
+            out,
+            interrupted,
+        ) {
+            Ok(history) => learn_control_runs(&history, None)?.form,
+            Err(error) if interrupted.load(Ordering::Relaxed) => return Err(error),
+            // The application may refuse the unusual ids of a search, as when it looks them up.
+            Err(_) => continue,
+        };
+        if let Some(place) = &form.output_id {
+            say!(
+                "plimsoll: found the id of each input in the outputs, at {place}; starting the runs without faults again"
+            );
+            return Ok(Some(RecordForm {
+                is_search: false,
+                ..form
+            }));
+        }
+    }
+    Ok(None)
 }
 
 /// Returns the CPU time of the child processes that have ended, in milliseconds.

@@ -93,6 +93,8 @@ pub struct PipelineFacts {
     pub output_acks: Option<u16>,
     /// The number of unreadable inputs that were sent.
     pub malformed_count: Option<u64>,
+    /// The kinds of irregularity, such as tombstones, that the input had.
+    pub irregular_count: Option<u64>,
     /// The inputs per partition of a full backlog that the run did not wait for. It then tests only progress.
     pub backlog_count: Option<u64>,
     /// The number of crashes, pauses and rebalances, if none of them met work in flight.
@@ -200,6 +202,7 @@ impl PipelineFacts {
             input_causes: verdict.input_causes.clone(),
             output_acks: verdict.output_acks,
             malformed_count: verdict.counts.malformed_count,
+            irregular_count: verdict.counts.irregular_count,
             backlog_count: verdict.counts.backlog_count,
             missed_count: verdict.counts.missed_count,
             early_commit_count: verdict.counts.early_commit_count,

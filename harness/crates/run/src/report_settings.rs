@@ -16,7 +16,7 @@ use plimsoll_workloads::WorkloadChoice;
 use crate::context::Run;
 
 /// The label of each option that a report may list, in display order.
-const ROWS: [(&str, Key); 49] = [
+const ROWS: [(&str, Key); 50] = [
     (NODES, Key::Nodes),
     ("controllers", Key::Controllers),
     (SITE_LATENCY, Key::SiteLatency),
@@ -53,6 +53,7 @@ const ROWS: [(&str, Key); 49] = [
     ("expect", Key::Expect),
     ("ordered", Key::Ordered),
     ("record template", Key::RecordTemplate),
+    ("schema registry", Key::SchemaRegistry),
     ("output id", Key::OutputId),
     ("input command", Key::InputCommand),
     ("output command", Key::OutputCommand),

@@ -35,6 +35,8 @@ pub(crate) enum Argument {
 impl SystemChoice {
     /// The built-in broker.
     pub const BUILTIN: Self = Self::new(&bundled::BUILTIN, Argument::None);
+    /// The default release of Apache Kafka.
+    pub const KAFKA: Self = Self::new(&bundled::KAFKA, Argument::None);
     /// The existing cluster that `--bootstrap-server` names.
     pub const EXISTING: Self = Self::new(&bundled::EXISTING, Argument::None);
     /// An implementation of `System` from the public API.

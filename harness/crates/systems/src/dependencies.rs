@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use super::maven::{self, Artifact, JarSet};
+use super::program_source::can_start;
 use super::{Description, java};
 
 /// The resolved dependencies of a system description.
@@ -14,6 +15,11 @@ pub struct Dependencies {
     pub values: BTreeMap<String, String>,
     /// The system's version, if a dependency reports one.
     pub version: Option<String>,
+}
+
+/// Returns whether this machine has what it takes to download and start Apache Kafka.
+pub fn has_java_and_maven() -> bool {
+    can_start("mvn") && java::find("Apache Kafka").is_ok()
 }
 
 impl Dependencies {

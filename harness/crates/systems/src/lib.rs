@@ -60,7 +60,7 @@ pub use broker_config::BrokerConfig;
 pub use bundled::{KafkaDefaults, SystemProperties};
 pub use choice::SystemChoice;
 
-pub use dependencies::Dependencies;
+pub use dependencies::{Dependencies, has_java_and_maven};
 pub use description::{Description, Protocol, State, Template};
 pub use go_module::GoModule;
 pub use kafka::{Kafka, Maintenance, MaintenanceTool, kafka_tools};

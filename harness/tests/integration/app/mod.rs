@@ -2,6 +2,7 @@
 
 mod audit;
 mod errors;
+mod inputs;
 mod postgresql;
 
 use std::process::Command;

@@ -11,6 +11,7 @@ use super::membership;
 use super::transaction::Transaction;
 use crate::Input;
 use crate::affected::Affected;
+use crate::app::irregular;
 use crate::app::log::Logs;
 use crate::time::Period;
 
@@ -26,9 +27,15 @@ pub(super) fn of(
 ) -> Option<Life> {
     let input = context.facts.input(id)?;
     let requests = context.requests;
-    let fetches = requests.fetches(id);
-    let sends = requests.sends(id);
+    let mut fetches = requests.fetches(id);
+    let mut sends = requests.sends(id);
     let commit = match affected {
+        Affected::AfterGap(_) => {
+            // It was processed and not committed. What a later restart did with it is another story.
+            fetches.truncate(1);
+            sends.truncate(1);
+            None
+        }
         Affected::CommitOneShort(_) => requests.commit_at(input),
         _ => requests.commit_past(input),
     };
@@ -37,6 +44,8 @@ pub(super) fn of(
         context,
         events: vec![arrival(context, input, fetches.first().copied())],
     };
+    life.events
+        .extend(irregular::life_event(context.facts, input));
     life.add_fetches(&fetches);
     life.add_sends(id, &sends);
     if let Affected::Overtaken { by: other, .. } | Affected::Moved { after: other, .. } = affected {

@@ -23,7 +23,7 @@ use plimsoll_checkers_core::finding::Recommendation;
 use self::context::Context;
 use super::early_commits::EarlyCommits;
 use super::log::Logs;
-use super::practices;
+use super::{irregular, practices};
 use crate::affected::Affected;
 use crate::input_requests::InputRequests;
 use crate::{Facts, Input, PipelineVerdict};
@@ -50,7 +50,10 @@ pub(super) fn add_causes(
         .map(|requests| Context::new(facts, requests, practices, early_commits, &violations));
     let mut summaries: Vec<CauseSummary> = Vec::new();
     for violation in &violations {
-        let causes = input_causes(context.as_ref(), &violation.affected);
+        let mut causes = input_causes(context.as_ref(), &violation.affected);
+        for cause in &mut causes {
+            cause.kind = irregular::cause(facts, violation, cause.id).unwrap_or(cause.kind);
+        }
         for &InputCause { id, kind } in &causes {
             let is_same = |summary: &&mut CauseSummary| {
                 summary.kind == kind && summary.anomaly == violation.anomaly
@@ -170,6 +173,8 @@ fn cause_kind(context: Option<&Context<'_>>, affected: &Affected, id: Option<i64
         Affected::Livelock { attempt, .. } => {
             from_requests(&|context, input| membership::livelock(context, input, attempt))
         }
+        Affected::Aborted => CauseKind::ProcessedAbortedInput,
+        Affected::AfterGap(_) => CauseKind::StoppedAtOffsetGap,
         Affected::CommitOneShort(_) => CauseKind::CommittedOneShort,
         Affected::CommitTooFar(_) => CauseKind::CommittedTooFar,
         Affected::NewIdempotencyKey(_) => CauseKind::NewIdempotencyKey,

@@ -172,7 +172,16 @@ pub(super) fn recorded_outputs(facts: &Facts<'_>) -> Result<Vec<Output>, History
     let chunks = Observed::<Outputs>::all(facts.history)?
         .into_iter()
         .filter(|chunk| !chunk.is_control_run && chunk.topic.as_deref() == facts.other_output());
-    Ok(chunks.flat_map(|chunk| chunk.value.records).collect())
+    let mut outputs = Vec::from_iter(chunks.flat_map(|chunk| chunk.value.records));
+    // An application may pass a tombstone on, which the control runs did not have.
+    for tombstone in facts
+        .irregular
+        .iter()
+        .filter(|written| written.key.is_some())
+    {
+        outputs.retain(|output| output.fields.get(Output::KEY) != tombstone.key.as_ref());
+    }
+    Ok(outputs)
 }
 
 pub(super) fn last_by_key(outputs: &[Output]) -> BTreeMap<&str, &Output> {

@@ -25,6 +25,7 @@ pub use self::expiries::Expiries;
 pub(super) use self::expiries::is_about_timeout;
 use self::plateau::{Plateau, plateaus};
 use super::crash_loop::CrashLoop;
+use super::irregular;
 use super::log::Logs;
 use crate::affected::Affected;
 use crate::disturbance::Disturbance;
@@ -390,8 +391,28 @@ impl<'f, 'h> StallFinder<'f, 'h> {
         backlog.find(|input| self.facts.expected.malformed.contains(&input.id))
     }
 
+    /// The commits need not show where such a loop is, because they can have stopped at an earlier gap.
+    fn crash_loop_at_irregularity(&self) -> Option<Stall> {
+        let written = irregular::start_of_crashes(self.facts)?;
+        let crash_loop = CrashLoop::find(self.facts, written.sent_ns)?;
+        let next = irregular::first_input_after(self.facts, written)?;
+        let place = format!("after {}", irregular::describe(written));
+        let message = crash_loop.describe(&place, self.logs);
+        let events = [written.op.moment(), crash_loop.last.at];
+        let evidence = "No fault was active, and the exits began when that had been written.";
+        Some(Stall {
+            affected: Affected::CrashLoop(next.id),
+            finding: Finding::from_events(Anomaly::CrashLoop, message, events)
+                .with_key(written.partition.as_str())
+                .caused_by(Component::Application, evidence),
+        })
+    }
+
     fn crash_loop(&self, plateaus: &[Plateau<'_>]) -> Option<Stall> {
         let drain = self.facts.failed_drain()?;
+        if let Some(stall) = self.crash_loop_at_irregularity() {
+            return Some(stall);
+        }
         // The record that causes the crash is a malformed one, or in the partition that stopped first.
         let plateau = plateaus
             .iter()

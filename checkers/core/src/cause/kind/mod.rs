@@ -13,6 +13,7 @@ mod tests;
 
 pub use self::table::{CauseFamily, CauseKind};
 use super::practices::{Practice, Practices};
+use crate::history::pipeline::Irregularity;
 
 /// The columns of the table. A row sets one by calling the method of the same name.
 #[derive(Clone, Copy)]
@@ -123,6 +124,16 @@ impl CauseKind {
     /// Returns itself, unless it [is unknown](Self::is_unknown).
     pub fn known(self) -> Option<Self> {
         (!self.is_unknown()).then_some(self)
+    }
+
+    /// Returns what an application's input must have for this cause to occur, if it takes more than plain records.
+    pub fn irregularity(self) -> Option<Irregularity> {
+        match self {
+            Self::StoppedAtOffsetGap => Some(Irregularity::OffsetGaps),
+            Self::ProcessedAbortedInput => Some(Irregularity::AbortedTransactions),
+            Self::FailedAtTombstone => Some(Irregularity::Tombstones),
+            _ => None,
+        }
     }
 
     /// Returns whether a storage fault destroyed the records.

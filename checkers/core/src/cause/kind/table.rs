@@ -411,6 +411,20 @@ table! {
                 .other_fixes(&[
                     (Practice::DeadLetters, "Catch the error, and set that input aside like the others that fail. An error in a deserializer often comes before that handler. If you write to a database, treat a duplicate key as success."),
                 ]);
+            /// The application took the records of an aborted transaction for inputs.
+            ProcessedAbortedInput
+                .title("if your input has aborted transactions, their records are processed like any other")
+                .fix("Set isolation.level=read_committed in the consumer. The Java client and most others read uncommitted records by default. If it is set already, the client library does not filter them out.");
+            /// The application or its commits stopped at an offset that has no record.
+            StoppedAtOffsetGap
+                .stall()
+                .title("if your input has gaps in its offsets, the application does not get past them")
+                .fix("Do not wait for the next offset to arrive, because transaction markers and compaction leave offsets without a record. Track the records that were fetched, and commit up to the oldest one that is unfinished.");
+            /// The application crashed, stalled or lost other inputs at a record without a value.
+            FailedAtTombstone
+                .stall()
+                .title("if your input has tombstones, the application fails at them")
+                .fix("Check for a null value before you decode a record. Then delete what you store for its key, or skip it, and go on with the next record.");
             /// The application kept exiting before it had fetched any input.
             CrashAtStartup
                 .stall()

@@ -329,6 +329,8 @@ table! {
                 .title("a record is processed more than once");
             /// An output names an input that does not exist.
             UnexpectedOutput;
+            /// The records of an aborted transaction were taken for inputs.
+            AbortedInput.incident_phrase("made the application process aborted records");
             /// Outputs are not in the order of their inputs.
             ReorderedOutput.effect(Effect::Reordering).properties(&[CountedInSummary]);
             /// An output differs from that of the control run.

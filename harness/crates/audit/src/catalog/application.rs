@@ -1,14 +1,25 @@
 //! The incidents that an audit aims at an application. Each is a scenario for one class of bug.
 
 use plimsoll_checkers::history::pipeline::{ControlRuns, Shape};
-use plimsoll_engine::usage::not_applicable;
+use plimsoll_engine::usage::{not_applicable, unsupported};
 use plimsoll_run::{APP_RATE_MAX, pace, read_control_runs};
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
+use plimsoll_systems::{SystemChoice, has_java_and_maven};
 
 /// The incident that outlasts the client libraries' delivery timeouts.
 pub(crate) const LONG_OUTAGE: &str = "long-output-outage";
 /// The incident that sends an unreadable input.
 pub(crate) const MALFORMED_INPUT: &str = "malformed-input";
+/// The incident whose input has what only some topics have.
+pub(crate) const IRREGULAR_INPUT: &str = "irregular-input";
+/// The options with which a user asks for a cluster of some size.
+const CLUSTER_SIZE: [Key; 5] = [
+    Key::Nodes,
+    Key::ReplicationFactor,
+    Key::MinInsync,
+    Key::TopicConfig,
+    Key::BrokerConfig,
+];
 /// The incidents that run only if the user names them. `long-output-outage` takes minutes, and the
 /// right response to `malformed-input` depends on the application.
 const OPTIONAL: [&str; 2] = [LONG_OUTAGE, MALFORMED_INPUT];
@@ -35,6 +46,8 @@ enum Needs {
     /// order.
     OrderedResponses,
     Dependency,
+    /// An input topic that may have more than plain records, on a cluster with transactions.
+    Irregularities,
     /// The replication of what the application writes.
     Replicas,
 }
@@ -50,7 +63,7 @@ const fn incident(name: &'static str, needs: Needs) -> Incident {
 }
 
 /// In execution order. The longest come early, so that they do not run alone at the end.
-pub(crate) const CATALOG: [Incident; 24] = [
+pub(crate) const CATALOG: [Incident; 25] = [
     incident("post-commit-crash", Needs::Commits),
     incident("post-output-crash", Needs::OwnProgress),
     incident("post-fetch-crash", Needs::OwnOffsets),
@@ -58,6 +71,7 @@ pub(crate) const CATALOG: [Incident; 24] = [
     incident("output-outage", Needs::OutputTopic),
     incident("full-backlog", Needs::CommittingMembers),
     incident(LONG_OUTAGE, Needs::OutputTopic),
+    incident(IRREGULAR_INPUT, Needs::Irregularities),
     incident("rejected-output", Needs::Responses),
     incident("idle-rejection", Needs::Responses),
     incident("pre-commit-crash", Needs::Commits),
@@ -108,6 +122,7 @@ impl Incident {
             }
             Needs::OwnProgress | Needs::OutputTopic | Needs::Responses => is_in_cluster,
             Needs::OrderedResponses => is_in_cluster && options.ordered,
+            Needs::Irregularities => is_consumed && !options.declared().irregularities.is_empty(),
             Needs::Dependency => options.may_have_dependencies(),
         }
     }
@@ -125,6 +140,9 @@ impl Incident {
         if !test.contains(Key::Rate) && self.name != LONG_OUTAGE {
             let rate = control_runs.map_or(APP_RATE_MAX, |control_runs| pace(&control_runs, None));
             test.set(Setting::Rate(rate.min(APP_RATE_MAX)));
+        }
+        if self.needs == Needs::Irregularities && !options.system.properties.has_transactions {
+            return on_kafka(test);
         }
         Ok(test)
     }
@@ -171,10 +189,34 @@ impl Incident {
             Needs::Responses | Needs::OrderedResponses if !awaits_responses => {
                 "the application produces with acks=0, so no error can reach it"
             }
+            Needs::Irregularities if !is_relevant => {
+                "it requires an input topic, and `input-has` other than none"
+            }
             Needs::Dependency if !is_relevant => "it requires --app-forward or --app-service",
             _ => return None,
         })
     }
+}
+
+/// Moves a `test` from the built-in broker, which has no transactions, to Apache Kafka. No broker fails in it,
+/// so one is enough, and starts soonest.
+fn on_kafka(test: Overrides) -> anyhow::Result<Overrides> {
+    if !has_java_and_maven() {
+        let reason = "it runs on Apache Kafka, which requires Java 17 and Maven";
+        // A user who has said what the input has relies on this incident.
+        return Err(match test.options().input_has {
+            Some(_) => unsupported(reason),
+            None => not_applicable(reason),
+        });
+    }
+    let builtin_only = [Key::Sites, Key::Bug, Key::Mode, Key::ReplicaLagMaxMessages];
+    let mut test = test.without(&builtin_only);
+    test.set(Setting::System(SystemChoice::KAFKA));
+    if test.first_of(&CLUSTER_SIZE).is_none() {
+        test.set(Setting::Nodes(1));
+        test.set(Setting::ReplicationFactor(1));
+    }
+    Ok(test)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use plimsoll_checkers::Anomaly;
 use plimsoll_checkers::cause::{CauseKind, Practice};
-use plimsoll_checkers::history::pipeline::{ControlRuns, Shape, SideRole};
+use plimsoll_checkers::history::pipeline::{ControlRuns, Irregularity, Shape, SideRole};
 use plimsoll_clusters::INSTANCE_LOG_DIR;
 use plimsoll_console::numbers::counted;
 use plimsoll_console::text::{and_list, capitalize, join, sentence, text_if};
@@ -12,6 +12,7 @@ use plimsoll_report::document::{Block, Cell, Fact, Item, Status};
 use plimsoll_report::input_cause::evidence;
 use plimsoll_report::{Effect, Outcome};
 use plimsoll_spec::options::{Key, Overrides, Setting};
+use plimsoll_workloads::app::Records;
 
 use super::inputs::Report;
 use crate::findings::{ApplicationBug, NO_FAULT};
@@ -49,6 +50,29 @@ impl Report<'_> {
         name(&self.manifest.overrides)
     }
 
+    /// Returns what the input must have for the findings that depend on it, unless the user has said what it has.
+    /// There is one for each such finding.
+    pub(super) fn assumed_irregularities(&self) -> Vec<Irregularity> {
+        if self.options.input_has.is_some() {
+            return Vec::new();
+        }
+        let findings = self.result.findings.iter();
+        let kinds = findings.filter_map(|finding| finding.example.kind.irregularity());
+        let mut kinds = Vec::from_iter(kinds);
+        kinds.sort();
+        kinds
+    }
+
+    /// Says how to confirm or to rule out the findings that depend on the input.
+    pub(super) fn how_to_describe_input(&self) -> String {
+        let kinds = self.assumed_irregularities();
+        let names = join(kinds.iter().map(Irregularity::to_string), ",");
+        let text = format!(
+            "If your input can have that, add --set input-has={names}. If not, add --set input-has=none."
+        );
+        text_if(!kinds.is_empty(), text)
+    }
+
     /// Describes each finding. A finding's fix is omitted if the headline's `main_fix` already
     /// starts with it.
     pub(super) fn findings(&self, main_fix: &str, medium: Medium) -> Vec<Block> {
@@ -73,10 +97,7 @@ impl Report<'_> {
         ];
         let fix = example.recommendation();
         let is_in_headline = fix.is_some_and(|fix| main_fix.starts_with(fix));
-        let payload = example
-            .life
-            .as_ref()
-            .and_then(|life| Some(self.options.app_config(&[]).ok()?.value(life.id)));
+        let payload = example.life.as_ref().and_then(|life| self.payload(life.id));
         blocks.extend(evidence(
             example,
             !is_in_headline,
@@ -86,6 +107,11 @@ impl Report<'_> {
         blocks.extend(self.links(finding, medium));
         blocks.extend(related_causes(finding));
         blocks
+    }
+
+    fn payload(&self, id: i64) -> Option<Vec<u8>> {
+        let settings = self.options.app_config(&[]).ok()?.records;
+        Records::after(settings, self.control_runs).readable_value(id)
     }
 
     /// Points to the run of the example, and to its whole log, because an excerpt has no stack traces.
@@ -206,7 +232,7 @@ fn related_causes(finding: &ApplicationBug) -> [Block; 2] {
 /// Says in which incidents, and to how many inputs, `finding` happened.
 pub(super) fn occurrence(finding: &ApplicationBug) -> String {
     let example = &finding.example;
-    if example.anomaly == Anomaly::MisplacedCommit {
+    if example.anomaly == Anomaly::MisplacedCommit && example.kind.irregularity().is_none() {
         return "It does not depend on a fault.".to_owned();
     }
     let incidents = Vec::from_iter(

@@ -9,11 +9,12 @@ use plimsoll_report::document::Block;
 use plimsoll_report::{Effect, Outcome};
 
 use super::inputs::Report;
-use crate::catalog::application::{LONG_OUTAGE, MALFORMED_INPUT};
+use crate::catalog::application::{IRREGULAR_INPUT, LONG_OUTAGE, MALFORMED_INPUT};
 
 const LEGEND: &str = "Write downtime is the time in which plimsoll's own inputs were not accepted, so it says nothing about the outputs. Read downtime is the time in which the application stopped committing, apart from short pauses. One that commits inputs and loses them has none.";
 const EVICTION: &str = "plimsoll removes a crashed or frozen consumer from its group at once. In production, its partitions would also wait for session.timeout.ms, which is 45 s in most clients.";
 const ONLY_PROGRESS: &str = "tested only that the application gets through a full batch, and did not check its outputs. The whole backlog would have taken too long, or had more inputs than the control runs.";
+const ON_KAFKA: &str = "ran on Apache Kafka, because the built-in broker has no transactions.";
 const LATE_OUTBOX: &str = "plimsoll cannot see an outbox. If the application has saved the missing inputs and sends them late, as after a lease has expired, they are not lost. To wait for them, set `settle-limit` to six times that delay.";
 const NO_EARLY_COMMITS: &str = "The request log does not show the writes to your sink, so plimsoll cannot count the commits that come before them, or aim a crash at one. A crash shows such a commit only if it loses an input.";
 const ONE_REJECTION: &str = "An incident that rejects one write hits whichever output topic comes next, so the handling of such an error may be untested for the others.";
@@ -49,6 +50,12 @@ impl Report<'_> {
         }
         if !self.options.ordered && self.options.input_choice().properties().keeps_order {
             notes.push(NO_ORDER.to_owned());
+        }
+        let mut tested = self.result.tested();
+        if tested.any(|incident| incident.name == IRREGULAR_INPUT)
+            && !self.options.system.properties.has_transactions
+        {
+            notes.push(format!("{IRREGULAR_INPUT} {ON_KAFKA}"));
         }
         let has_run = |name: &str| self.manifest.incidents.iter().any(|other| other == name);
         let has_output_topic = self.options.output_choice().properties().is_in_cluster;

@@ -58,7 +58,11 @@ impl Report<'_> {
         if self.manifest.baseline.is_some() {
             return Some("no incident got worse since the baseline".to_owned());
         }
+        let mut incidents = self.result.incidents.iter();
         let reason = match outcome {
+            _ if incidents.any(|incident| incident.depends_on_input) => {
+                "it does not know what your input has"
+            }
             Outcome::Permitted(Effect::Loss) => self.why_loss_is_accepted(),
             Outcome::Permitted(Effect::Duplicates) if self.catalog().tests_application => {
                 "at-least-once delivery permits duplicates"

@@ -26,7 +26,12 @@ impl Report<'_> {
         let outcome = result.outcome();
         let mut sentences = self.sentences(outcome);
         let mut explanation = sentences.split_off(sentences.len().min(TEXT_SENTENCES));
-        explanation.extend([self.deliberate_gaps(), self.exit_reason(), self.left_out()]);
+        explanation.extend([
+            self.deliberate_gaps(),
+            self.exit_reason(),
+            self.how_to_describe_input(),
+            self.left_out(),
+        ]);
         if self.catalog().tests_settings && result.setup.iter().any(|run| run.facts.brokers == 1) {
             explanation.extend([ONE_BROKER.to_owned(), self.slowest_restart()]);
         }
@@ -78,10 +83,23 @@ impl Report<'_> {
     }
 
     fn findings_count(&self) -> String {
-        let findings = self.result.findings.len() as u64;
-        match self.application_name() {
-            Some(name) if findings > 0 => format!("{name} has {}.", counted(findings, "finding")),
-            _ => String::new(),
+        let Some(name) = self.application_name() else {
+            return String::new();
+        };
+        let kinds = self.assumed_irregularities();
+        let condition = and_list(&Vec::from_iter(kinds.iter().map(|kind| kind.phrase())));
+        let conditional = kinds.len() as u64;
+        match (self.result.findings.len() as u64 - conditional, conditional) {
+            (0, 0) => String::new(),
+            (certain, 0) => format!("{name} has {}.", counted(certain, "finding")),
+            (0, _) => format!(
+                "If your input has {condition}, {name} has {}.",
+                counted(conditional, "finding")
+            ),
+            (certain, _) => format!(
+                "{name} has {}, and {conditional} more if your input has {condition}.",
+                counted(certain, "finding")
+            ),
         }
     }
 

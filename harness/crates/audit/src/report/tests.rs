@@ -556,6 +556,51 @@ fn the_headline_of_an_application_names_its_anomaly() {
 }
 
 #[test]
+fn a_failure_at_a_tombstone_fails_the_audit_only_if_the_input_is_said_to_have_them() {
+    let conditional = "If your input has tombstones, shop has 1 finding.";
+    for (setup, is_named, valid, text) in [
+        ("app=shop", false, Validity::Valid, conditional),
+        ("app=shop", true, Validity::Invalid, conditional),
+        (
+            "app=shop input-has=tombstones",
+            false,
+            Validity::Invalid,
+            "shop has 1 finding.",
+        ),
+    ] {
+        let mut manifest = manifest(&["irregular-input", "shutdown"]);
+        (manifest.overrides, manifest.are_required) = (setup.parse().unwrap(), is_named);
+        let result = audit(&manifest, |key| match key.incident.as_str() {
+            "shutdown" => run(|_| {}),
+            _ => violating(CauseKind::FailedAtTombstone, Anomaly::CrashLoop),
+        });
+        assert_eq!(result.valid, valid, "{setup}");
+        assert_ne!(result.outcome(), Outcome::Passed);
+        let headline = headline(&manifest, &result);
+        assert!(headline.text.starts_with(text), "{}", headline.text);
+        assert_contains(&headline.fix, "Check for a null value");
+    }
+}
+
+#[test]
+fn a_finding_that_depends_on_the_input_gives_way_to_one_that_does_not() {
+    let mut manifest = manifest(&["irregular-input", "shutdown"]);
+    (manifest.overrides, manifest.are_required) = ("app=shop".parse().unwrap(), false);
+    let result = audit(&manifest, |key| match key.incident.as_str() {
+        "shutdown" => violating(CauseKind::CommittedAtShutdown, Anomaly::LostInput),
+        _ => violating(CauseKind::FailedAtTombstone, Anomaly::CrashLoop),
+    });
+    let headline = headline(&manifest, &result);
+    assert_eq!(result.outcome(), Outcome::Forbidden(Effect::Loss));
+    assert_contains(
+        &headline.text,
+        "1 finding, and 1 more if your input has tombstones.",
+    );
+    assert_contains(&headline.cause, "in shutdown");
+    assert_contains(&headline.explanation, "--set input-has=none");
+}
+
+#[test]
 fn a_pass_says_whether_and_how_far_the_order_was_checked() {
     for (setup, spread, expected) in [
         ("app=shop", None, "and not for order."),

@@ -109,6 +109,13 @@ impl Forwards {
         self.0.values()
     }
 
+    /// Iterates over the local ports and their destinations.
+    pub fn iter(&self) -> impl Iterator<Item = (u16, &String)> {
+        self.0
+            .iter()
+            .map(|(port, destination)| (*port, destination))
+    }
+
     /// Starts the launcher's half, unless there is nothing to forward.
     pub(crate) fn relay_to_host(&self) -> anyhow::Result<Option<HostRelay>> {
         if self.0.is_empty() {

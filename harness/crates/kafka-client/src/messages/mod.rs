@@ -9,6 +9,7 @@ mod placement;
 pub(crate) mod record_format;
 pub mod records;
 pub mod topic_creation;
+pub mod transactions;
 mod varied_record;
 
 use std::collections::BTreeMap;
@@ -225,6 +226,8 @@ pub enum Request {
     FetchLog(Fetch),
     /// Fetches from a leader the offsets at which a consumer's view of the log ends.
     ConsumerEnds(Vec<i32>, records::Isolation),
+    /// Takes one step of a transaction.
+    Transaction(transactions::TransactionRequest),
     /// Observes a group.
     Group(groups::GroupRequest),
     /// Observes many topics or groups.
@@ -385,6 +388,11 @@ pub enum Response {
         code: i16,
         /// The record's offset. Meaningful only if `code` is 0.
         offset: i64,
+    },
+    /// The response to a [`Request::Transaction`] that returns neither a producer ID nor an offset.
+    Transaction {
+        /// The Kafka error code, or 0.
+        code: i16,
     },
     /// A send completed without an offset, for example with `acks=0`.
     Written,

@@ -144,7 +144,8 @@ fn other_request_parts(
         // A request can name its topics by id. The response has their names.
         Api::DeleteTopics => {}
         Api::Fetch => {
-            for topic in request.body::<FetchRequest>(frame)?.topics {
+            let fetch = request.body::<FetchRequest>(frame)?;
+            for topic in fetch.topics {
                 for partition in &topic.partitions {
                     let name = names.partition(
                         &topic.topic,
@@ -154,6 +155,7 @@ fn other_request_parts(
                     let mut part = Part::in_epoch(name, partition.current_leader_epoch);
                     part.fields.offset =
                         (partition.fetch_offset >= 0).then_some(partition.fetch_offset);
+                    part.fields.is_read_committed = fetch.isolation_level != 0;
                     parts.push(part);
                 }
             }

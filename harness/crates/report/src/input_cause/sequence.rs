@@ -79,7 +79,7 @@ fn message(event: &LifeEvent, id: i64, actors: &[&str], row: usize) -> Markup {
             ("note bad", note)
         }
         Step::ExitedAgain(_) => ("note bad", all_actors),
-        Step::PartWritten(..) => ("note", note),
+        Step::PartWritten(..) | Step::Irregular(..) => ("note", note),
         Step::Written(..) | Step::Accepted | Step::Retried(_) | Step::Started => ("note", note),
         Step::Fault(_) | Step::Healed(_) => ("note fault", all_actors),
     };

@@ -12,6 +12,10 @@ pub(super) fn step(step: &Step, id: i64) -> String {
         Step::PartWritten(partition, offset) => {
             format!("another part of its join was written to {partition} at offset {offset}")
         }
+        Step::Irregular(kind, partition, offset) => {
+            let name = kind.name_of_one();
+            format!("plimsoll wrote the {name} to {partition} at offset {offset}")
+        }
         Step::Accepted => "accepted".to_owned(),
         Step::FetchedPart => "fetched the other part".to_owned(),
         Step::Fetched(first, end) => match end.saturating_sub(1) {

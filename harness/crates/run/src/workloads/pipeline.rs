@@ -38,7 +38,10 @@ pub fn workload(run: Run<'_>, kind: PipelineKind) -> anyhow::Result<BoundWorkloa
     };
     settings.setup_limit_ms += settings.settle_limit_ms + SETUP_MARGIN_MS;
     let subject: Rc<dyn Subject> = match kind {
-        PipelineKind::App => Rc::new(App::new(run.options.app_config(&run.cluster.dependencies)?)),
+        PipelineKind::App => {
+            let app = run.options.app_config(&run.cluster.dependencies)?;
+            Rc::new(App::new(app, config.control_runs.as_ref()))
+        }
         PipelineKind::Group if run.options.churn.makes_calls() => {
             Rc::new(calls(run, settings.seed)?)
         }

@@ -203,17 +203,28 @@ declare_options! {
             => "expect", Delivery::from_str, value("DELIVERY").one_of(Delivery::VARIANTS).common();
         /// Also require the outputs of each key to be in one partition, and in input order
         Ordered ordered: bool = "false" => "ordered", boolean, switch();
-        /// Value of each input record. A unique number replaces {id}, as in {"order":{id}}
+        /// Value of each input record. A unique number replaces {id}, as in {"order":{id}}, and a unique
+        /// UUID replaces {uuid}
         RecordTemplate record_template: RecordTemplate = "{id}"
             => "record-template", RecordTemplate::from_str, value("TEXT").text();
         /// Take the input records from this path instead of --record-template. A file has one record per
         /// line, and a directory has one per file
         InputFile input_file: PathBuf => "input-file", parse::path, value("PATH");
+        /// Encode the JSON inputs as Avro or Protobuf, with the schema that this registry has for their topic.
+        /// Forward its port too
+        SchemaRegistry schema_registry: String => "schema-registry", parse::http_url, value("URL").text().tuning();
+        /// Subject of each input topic in `schema-registry`, instead of TOPIC-value. SUBJECT#NAME selects a
+        /// Protobuf message. With none, the inputs are sent as they are
+        InputSubjects input_subjects: String => "input-subjects", parse::subjects, value("SUBJECT,...").list().tuning();
+        /// What the input topics can have: offset-gaps, aborted-transactions, tombstones, or none of them. An
+        /// audit fails if the application cannot handle one of these. By default it tries all three, and only
+        /// reports what would happen
+        InputHas input_has: String => "input-has", parse::irregularities, value("KIND,...").list().tuning();
         /// Shell command that puts inputs into a source that is not a topic. It gets them on standard
         /// input, one per line
         InputCommand input_command: String => "input-command", parse::command, value("COMMAND").text();
         /// Where an output record has the id of its input: value, key, header:NAME, json:POINTER or
-        /// regex:PATTERN
+        /// regex:PATTERN. If the value is not an id, the control runs search for it
         OutputId output_id: OutputId = "value" => "output-id", OutputId::from_str, value("SOURCE").text();
         /// Shell command that prints the outputs in a sink that is not a topic, such as a database. It
         /// prints one per line

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use plimsoll_broker::core::bugs::Bug;
-use plimsoll_checkers::history::pipeline::OutputsPerInput;
+use plimsoll_checkers::history::pipeline::{Irregularity, OutputsPerInput};
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::forward::Forwards;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
@@ -92,6 +92,36 @@ pub(super) fn fields(text: &str) -> Result<String, ValueError> {
             "fields as a finding names them, such as /cache_hit,word 2",
         )),
         _ => Ok(field.to_owned()),
+    })
+}
+
+pub(super) fn http_url(text: &str) -> Result<String, ValueError> {
+    match url::Url::parse(text) {
+        Ok(url) if url.scheme() == "http" && !url.authority().contains('@') => Ok(text.to_owned()),
+        _ => Err(ValueError::expected(
+            "a URL without TLS or a password, such as http://localhost:8081",
+        )),
+    }
+}
+
+pub(super) fn subjects(text: &str) -> Result<String, ValueError> {
+    list(text, |subject| match subject {
+        "" => Err(ValueError::expected(
+            "subjects such as orders-value, or none",
+        )),
+        _ => Ok(subject.to_owned()),
+    })
+}
+
+pub(super) fn irregularities(text: &str) -> Result<String, ValueError> {
+    if text == "none" {
+        return Ok(text.to_owned());
+    }
+    list(text, |name| match name.parse::<Irregularity>() {
+        Ok(_) => Ok(name.to_owned()),
+        Err(_) => Err(ValueError::expected(
+            "offset-gaps, aborted-transactions or tombstones, or else none",
+        )),
     })
 }
 

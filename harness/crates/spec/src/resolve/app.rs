@@ -1,10 +1,14 @@
 //! The options of the `app` workload.
 
+use std::collections::BTreeSet;
+
 use plimsoll_checkers::guarantees::Delivery;
-use plimsoll_checkers::history::pipeline::AppSettings;
+use plimsoll_checkers::history::pipeline::{AppSettings, Irregularity};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_workloads::PipelineKind;
-use plimsoll_workloads::app::{AppConfig, OutputId, have_ids, read_samples};
+use plimsoll_workloads::app::{
+    AppConfig, OutputId, RecordSettings, SchemaSettings, have_ids, read_samples,
+};
 use plimsoll_workloads::pipeline::{Declared, InputChoice, OutputChoice};
 
 use crate::options::Options;
@@ -36,6 +40,52 @@ impl Options {
             ordered: self.ordered,
             retry_topics: names(&self.retry_topics),
             dead_letter_topics: names(&self.dead_letter_topics),
+            irregularities: self.irregularities(),
+        }
+    }
+
+    /// Returns what the input may have besides plain records.
+    fn irregularities(&self) -> BTreeSet<Irregularity> {
+        let Some(list) = &self.input_has else {
+            return Irregularity::ALL.iter().copied().collect();
+        };
+        let mut kinds = BTreeSet::from_iter(list.split(',').filter_map(|name| name.parse().ok()));
+        if kinds.contains(&Irregularity::AbortedTransactions) {
+            kinds.insert(Irregularity::OffsetGaps);
+        }
+        kinds
+    }
+
+    /// Returns where the schemas come from. The `forwarded` dependencies are reached through their local ports.
+    fn schema_settings(&self, forwarded: &[String]) -> SchemaSettings {
+        let dependencies = self.app_forward.iter().map(|(port, destination)| {
+            if forwarded.contains(destination) {
+                (destination.clone(), format!("127.0.0.1:{port}"))
+            } else {
+                (destination.clone(), destination.clone())
+            }
+        });
+        SchemaSettings {
+            registry: self
+                .schema_registry
+                .as_ref()
+                .and_then(|url| url.parse().ok()),
+            subjects: self.subjects(),
+            dependencies: dependencies.collect(),
+        }
+    }
+
+    /// Returns the subject of each input topic, or nothing if the inputs are sent as they are.
+    fn subjects(&self) -> Vec<String> {
+        let is_consumed = self.input_choice().properties().is_consumed;
+        match self.input_subjects.as_deref() {
+            Some("none") => Vec::new(),
+            Some(list) => list.split(',').map(str::to_owned).collect(),
+            None if self.schema_registry.is_none() || !is_consumed => Vec::new(),
+            None => {
+                let topics = self.input.as_ref().unwrap_or(&self.topic).split(',');
+                topics.map(|topic| format!("{topic}-value")).collect()
+            }
         }
     }
 
@@ -113,9 +163,12 @@ impl Options {
                 dependencies: dependencies.to_vec(),
                 outputs_per_input: self.outputs_per_input,
             },
-            template: self.record_template.clone(),
-            samples,
-            output_id: self.output_id.clone(),
+            records: RecordSettings {
+                template: self.record_template.clone(),
+                samples,
+                output_id: self.output_id.clone(),
+                schemas: self.schema_settings(dependencies),
+            },
             setup_command: self.setup_command.clone(),
             check_command: self.check_command.clone(),
         })
@@ -139,6 +192,10 @@ impl Options {
             && self.record_template != Options::default().record_template
         {
             "has one source of records; remove --input-file or --record-template"
+        } else if self.input_subjects.is_some() && self.schema_registry.is_none() {
+            "looks up `input-subjects` in a registry; add --set schema-registry=URL"
+        } else if ![0, self.input_topics().len().max(1)].contains(&self.subjects().len()) {
+            "requires one of `input-subjects` for each topic of --input"
         } else if self.ordered && !input.keeps_order {
             "sends this --input in no particular order; remove --ordered"
         } else if self.app_service.is_some() && !input.reaches_containers {

@@ -119,6 +119,7 @@ pub const INCIDENTS: &[(&str, &str)] = &[
     incident!("dependency-drops"),
     incident!("failover"),
     incident!("coordinator-crash"),
+    incident!("irregular-input"),
     incident!("malformed-input"),
 ];
 

@@ -3,15 +3,17 @@
 use std::fmt;
 use std::str::FromStr;
 
+use plimsoll_schemas::first_avro_number;
 use regex_lite::Regex;
 use serde_json::Value as Json;
 
-use super::RecordTemplate;
+use super::{RecordTemplate, uuid};
 use crate::pipeline::Record;
 
 /// The part of an output record that holds the id.
 ///
-/// That part must be a copy of the input value, or contain exactly one number, as `order-17` does.
+/// That part must be a copy of the input value, or contain the UUID of one input, or exactly one number, as
+/// `order-17` does.
 #[derive(Clone, Debug)]
 pub enum OutputId {
     /// The whole value.
@@ -24,17 +26,29 @@ pub enum OutputId {
     Json(String),
     /// Every match in the value, or its first group if the pattern has one.
     Regex(Regex),
+    /// The first field of an Avro record, which can be read without its schema.
+    FirstAvroField,
 }
 
 impl OutputId {
-    /// Returns the ids in `record`, or nothing if it has no recognizable id.
-    pub(super) fn extract(&self, record: &Record, template: &RecordTemplate) -> Vec<i64> {
-        let fields = self.fields(record);
-        let id = |field: &String| template.id_in(field).or_else(|| only_number(field));
+    /// Returns the ids in a record, or nothing if it has no recognizable id. It is given as it is `stored`, and
+    /// with its value `decoded`.
+    pub(super) fn extract(
+        &self,
+        stored: &Record,
+        decoded: &Record,
+        template: &RecordTemplate,
+    ) -> Vec<i64> {
+        let fields = self.fields(stored, decoded);
+        let id = |field: &String| {
+            (template.id_in(field))
+                .or_else(|| uuid::id_in(field))
+                .or_else(|| only_number(field))
+        };
         fields.iter().filter_map(id).collect()
     }
 
-    fn fields(&self, record: &Record) -> Vec<String> {
+    fn fields(&self, stored: &Record, record: &Record) -> Vec<String> {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         let value = record.value.as_deref().unwrap_or_default();
         match self {
@@ -43,6 +57,10 @@ impl OutputId {
             Self::Header(wanted) => {
                 let header = record.headers.iter().rfind(|(name, _)| name == wanted);
                 Vec::from_iter(header.map(|(_, value)| text(value)))
+            }
+            Self::FirstAvroField => {
+                let number = stored.value.as_deref().and_then(first_avro_number);
+                Vec::from_iter(number.map(|number| number.to_string()))
             }
             Self::Json(pointer) => json_fields(value, pointer),
             Self::Regex(pattern) => pattern
@@ -82,6 +100,7 @@ impl FromStr for OutputId {
         match text.split_once(':') {
             None if text == "value" => Ok(Self::Value),
             None if text == "key" => Ok(Self::Key),
+            None if text == "first-avro-field" => Ok(Self::FirstAvroField),
             Some(("header", name)) if !name.is_empty() => Ok(Self::Header(name.to_owned())),
             Some(("json", pointer)) if pointer.is_empty() || pointer.starts_with('/') => {
                 Ok(Self::Json(pointer.to_owned()))
@@ -102,6 +121,7 @@ impl fmt::Display for OutputId {
         match self {
             Self::Value => f.write_str("value"),
             Self::Key => f.write_str("key"),
+            Self::FirstAvroField => f.write_str("first-avro-field"),
             Self::Header(name) => write!(f, "header:{name}"),
             Self::Json(pointer) => write!(f, "json:{pointer}"),
             Self::Regex(pattern) => write!(f, "regex:{pattern}"),
@@ -122,6 +142,7 @@ mod tests {
             ("value", "v2 7", &[7]),
             ("value", "v3 7", &[]),
             ("value", "\0\x017", &[]),
+            ("first-avro-field", "\0\0\0\0\x01\x0e\x02", &[7]),
             ("key", "7", &[3]),
             ("header:trace", "7", &[4]),
             ("header:other", "7", &[]),
@@ -138,7 +159,11 @@ mod tests {
                 headers: vec![("trace".to_owned(), "4".into())],
             };
             let parsed: OutputId = source.parse().unwrap();
-            assert_eq!(parsed.extract(&record, &template), ids, "{source} {value}");
+            assert_eq!(
+                parsed.extract(&record, &record, &template),
+                ids,
+                "{source} {value}"
+            );
             assert_eq!(parsed.to_string(), source);
         }
     }

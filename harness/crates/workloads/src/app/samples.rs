@@ -5,7 +5,7 @@ use std::{fs, io};
 
 use plimsoll_engine::usage::UsageError;
 
-const ID: &[u8] = b"{id}";
+use super::template::{fill_in, has_placeholder};
 
 /// Returns the lines of a file, or the contents of the files of a directory in order of their names.
 ///
@@ -48,11 +48,11 @@ fn read_files(dir: &Path) -> io::Result<Vec<Vec<u8>>> {
         .collect()
 }
 
-/// Returns the value of input `id`. The samples are used in turn, with `shared_id` in place of any `{id}`.
+/// Returns the value of input `id`. The samples are used in turn, with `shared_id` in any placeholder.
 pub(super) fn render(samples: &[Vec<u8>], id: i64, shared_id: i64) -> Option<Vec<u8>> {
     let sample = &samples[usize::try_from(id - 1).ok()?.checked_rem(samples.len())?];
     Some(match std::str::from_utf8(sample) {
-        Ok(text) => text.replace("{id}", &shared_id.to_string()).into(),
+        Ok(text) => fill_in(text, shared_id).into(),
         Err(_) => sample.clone(),
     })
 }
@@ -61,7 +61,7 @@ pub(super) fn render(samples: &[Vec<u8>], id: i64, shared_id: i64) -> Option<Vec
 pub fn have_ids(samples: &[Vec<u8>]) -> bool {
     samples
         .iter()
-        .all(|sample| sample.windows(ID.len()).any(|window| window == ID))
+        .all(|sample| std::str::from_utf8(sample).is_ok_and(has_placeholder))
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! A compacted topic with one partition, whose replicas are read separately.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -152,7 +153,10 @@ impl CompactedTopic {
             .high_watermark(leader, 0)
             .await
             .context("its leader reported no end offset")?;
-        let log = read_range(&self.topic, node, 0, 0..end, &key_and_value).await?;
+        let log = read_range(&self.topic, node, 0, 0..end, &key_and_value, &|record| {
+            Cow::Borrowed(record)
+        })
+        .await?;
         let mut latest = latest_values(&log.visible);
         let removed_tombstones = deleted
             .iter()

@@ -22,7 +22,7 @@ use super::pacing;
 use super::topic::Topic;
 use super::topic_reader::read_output_topic;
 use super::writes::Writes;
-use super::{PipelineContext, PipelineWorkload};
+use super::{PipelineContext, PipelineWorkload, Record};
 
 /// The latest observations.
 #[derive(Default)]
@@ -218,6 +218,19 @@ impl PipelineContext {
     pub(super) fn join(&self) -> Join {
         self.control_runs()
             .map_or(Join::default(), |control_runs| control_runs.join)
+    }
+
+    /// Returns the record of the input `id`.
+    pub(super) fn input_record(&self, id: i64) -> anyhow::Result<Record> {
+        let join = self.join();
+        let default = self.config.format.record(join.key_number(id));
+        self.subject.encode(id, join.shared_id(id), default)
+    }
+
+    /// Returns whether this is a short control run that only searches the outputs for their ids.
+    pub(super) fn is_search(&self) -> bool {
+        self.control_runs()
+            .is_some_and(|control_runs| control_runs.form.is_search)
     }
 
     /// Returns whether this is a control run. The shape of the outputs is known only after the last one.

@@ -108,6 +108,9 @@ pub(super) async fn calibrate(cx: &PipelineContext, feeder: &mut Feeder) -> Resu
             break;
         }
         process_burst(cx, feeder, size).await?;
+        if cx.is_search() {
+            break;
+        }
     }
     Ok(())
 }
@@ -153,6 +156,9 @@ pub(super) async fn missing_output(
     cx: &PipelineContext,
     feeder: &Feeder,
 ) -> Result<Option<Missing>> {
+    if cx.is_search() {
+        return Ok(None);
+    }
     let outputs = contents(cx.output_reader.read(cx).await?);
     let mut others = other_topics::read(cx).await?;
     let control_runs = cx.control_runs();

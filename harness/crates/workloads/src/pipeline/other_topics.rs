@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use plimsoll_checkers::history::pipeline::{
-    ControlRuns, Diverted, Offsets, Shape, SideRole, is_streams_topic,
+    ControlRuns, Diverted, Irregularity, Offsets, Shape, SideRole, is_streams_topic,
 };
 use plimsoll_kafka_client::messages::{Request, Response};
 use tokio::time::{Instant, sleep};
@@ -34,6 +34,8 @@ pub struct Declared {
     pub retry_topics: BTreeSet<String>,
     /// The topics in which an input has ended, even if something consumes them.
     pub dead_letter_topics: BTreeSet<String>,
+    /// What the input may have besides plain records.
+    pub irregularities: BTreeSet<Irregularity>,
 }
 
 /// Excludes the topics that have records before the application starts. They belong to someone else.

@@ -1,5 +1,6 @@
 //! The part of a pipeline that differs between `app`, `group` and `txn`.
 
+use std::borrow::Cow;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -82,8 +83,16 @@ pub trait Subject: 'static {
 
     /// Returns an input record. Records with different ids must differ. The subject is to see
     /// `shared_id` in it, which is the same as `id` except in the later parts of a join.
-    fn encode(&self, _id: i64, _shared_id: i64, default: Record) -> Record {
-        default
+    ///
+    /// # Errors
+    /// If the record does not fit its schema.
+    fn encode(&self, _id: i64, _shared_id: i64, default: Record) -> Result<Record> {
+        Ok(default)
+    }
+
+    /// Returns a stored record in the form in which its contents are compared.
+    fn decode<'r>(&self, record: &'r Record) -> Cow<'r, Record> {
+        Cow::Borrowed(record)
     }
 
     /// Returns the input ids in an output record. By default its value is one decimal id.

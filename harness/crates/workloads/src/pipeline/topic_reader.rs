@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 use super::PipelineContext;
 use super::pacing::SLOW_INTERVAL;
 use super::topic::Topic;
-use super::visibility::{Classifier, IdExtractor, PartitionLog};
+use super::visibility::{Classifier, Decoder, IdExtractor, PartitionLog};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -35,7 +35,7 @@ pub(super) async fn read_topic(
     let mut logs = Vec::new();
     for partition in 0..topic.partitions {
         let mut log = loop {
-            match read_partition(topic, partition, ids).await {
+            match read_partition(topic, partition, ids, &|record| cx.subject.decode(record)).await {
                 Ok(log) => break log,
                 Err(_) if Instant::now() < deadline => sleep(SLOW_INTERVAL).await,
                 Err(error) => {
@@ -55,6 +55,7 @@ async fn read_partition(
     topic: &Topic,
     partition: i32,
     ids: IdExtractor<'_>,
+    decode: Decoder<'_>,
 ) -> Result<PartitionLog> {
     let node = topic.leader(partition).context("it has no leader")?;
     // Unlike Fetch, ListOffsets fails on a follower, and on a new leader whose high watermark lags.
@@ -65,7 +66,7 @@ async fn read_partition(
     let log_start = log_start(topic, node, partition)
         .await
         .context("its leader reported no start offset")?;
-    read_range(topic, node, partition, log_start..end, ids).await
+    read_range(topic, node, partition, log_start..end, ids, decode).await
 }
 
 /// Reads a replica from the start of `offsets` to its high watermark, which must have reached their end.
@@ -75,13 +76,14 @@ pub(super) async fn read_range(
     partition: i32,
     offsets: Range<i64>,
     ids: IdExtractor<'_>,
+    decode: Decoder<'_>,
 ) -> Result<PartitionLog> {
     let first = Fetch {
         any_replica: topic.leader(partition) != Some(node),
         ..Fetch::new(partition, offsets.start)
     };
     let reader = ReplicaReader::new(&topic.client, node, first, offsets.end, TIMEOUT);
-    let log = classify(reader, offsets.start, ids).await;
+    let log = classify(reader, offsets.start, ids, decode).await;
     if let Err(ReadError::NoResponse(error)) = &log {
         topic.report_harness_failure(error);
     }
@@ -93,6 +95,7 @@ async fn classify(
     mut reader: ReplicaReader<'_>,
     log_start: i64,
     ids: IdExtractor<'_>,
+    decode: Decoder<'_>,
 ) -> Result<PartitionLog, ReadError> {
     let first = reader.fetch_slice().await?;
     let hw = first.high_watermark;
@@ -108,7 +111,7 @@ async fn classify(
         lso,
         ..PartitionRead::default()
     };
-    let mut classifier = Classifier::new(summary, ids);
+    let mut classifier = Classifier::new(summary, ids, decode);
     reader.end = hw;
     let mut next = Some(first);
     while let Some(slice) = next {

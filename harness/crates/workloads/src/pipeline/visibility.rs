@@ -1,5 +1,7 @@
 //! Sorts the records of a partition by what a `read_committed` consumer sees of them.
 
+use std::borrow::Cow;
+
 use plimsoll_checkers::history::pipeline::{Output, PartitionRead};
 use plimsoll_kafka_client::messages::records::{Decided, LogEntry, OpenTransactions};
 
@@ -10,6 +12,9 @@ const SAMPLE_BYTES: usize = 200;
 
 /// Returns the input ids in a record.
 pub(super) type IdExtractor<'a> = &'a dyn Fn(&Record) -> Vec<i64>;
+
+/// Returns a record in the form in which its contents are compared.
+pub(super) type Decoder<'a> = &'a dyn Fn(&Record) -> Cow<'_, Record>;
 
 /// The contents of a partition.
 #[derive(Debug, Default)]
@@ -25,15 +30,17 @@ pub(super) struct PartitionLog {
 /// Sorts entries, given in offset order, into a [`PartitionLog`].
 pub(super) struct Classifier<'a> {
     ids: IdExtractor<'a>,
+    decode: Decoder<'a>,
     log: PartitionLog,
     undecided: OpenTransactions,
 }
 
 impl<'a> Classifier<'a> {
     /// `summary` must have the high watermark and the last stable offset of one response.
-    pub fn new(summary: PartitionRead, ids: IdExtractor<'a>) -> Self {
+    pub fn new(summary: PartitionRead, ids: IdExtractor<'a>, decode: Decoder<'a>) -> Self {
         Self {
             ids,
+            decode,
             log: PartitionLog {
                 summary,
                 ..PartitionLog::default()
@@ -69,7 +76,8 @@ impl<'a> Classifier<'a> {
             contents,
         } = &mut self.log;
         let ids = (self.ids)(record);
-        contents.extend(outputs(&ids, record));
+        let record = (self.decode)(record);
+        contents.extend(outputs(&ids, &record));
         if ids.is_empty() {
             summary.unrecognized += 1;
             let value = record.value.as_deref().unwrap_or_default();
@@ -180,6 +188,7 @@ mod tests {
                 ..PartitionRead::default()
             },
             &ids,
+            &|record| Cow::Borrowed(record),
         );
         for (offset, entry) in (0..).zip(entries) {
             classifier.push(offset, entry);

@@ -24,6 +24,7 @@ mod offset_fetch;
 mod offset_for_leader_epoch;
 mod produce;
 pub(crate) mod sasl;
+mod transactions;
 
 use std::collections::BTreeMap;
 
@@ -55,6 +56,10 @@ pub enum Api {
     ListOffsets,
     /// Allocates a producer ID (KIP-98).
     InitProducerId,
+    /// Adds partitions to a transaction (KIP-98).
+    AddPartitionsToTxn,
+    /// Commits or aborts a transaction (KIP-98).
+    EndTxn,
     /// Describes the KRaft quorum (KIP-595).
     DescribeQuorum,
     /// Describes log directories (KIP-113).
@@ -106,13 +111,15 @@ pub enum Requirement {
 
 impl Api {
     /// All supported APIs, in declaration order.
-    pub const ALL: [Api; 24] = [
+    pub const ALL: [Api; 26] = [
         Api::Metadata,
         Api::CreateTopics,
         Api::Produce,
         Api::Fetch,
         Api::ListOffsets,
         Api::InitProducerId,
+        Api::AddPartitionsToTxn,
+        Api::EndTxn,
         Api::DescribeQuorum,
         Api::DescribeLogDirs,
         Api::DescribeConfigs,
@@ -152,6 +159,7 @@ impl Api {
             Request::LogDirs(_) => Api::DescribeLogDirs,
             Request::DescribeConfigs(_) | Request::TopicConfigs(_) => Api::DescribeConfigs,
             Request::Features | Request::SupportedFeatures => Api::ApiVersions,
+            Request::Transaction(request) => transactions::api(request),
             Request::Group(request) => groups::api(request),
             Request::Bulk(request) => bulk::api(request),
             Request::OnTopic(_, request) => Api::for_request(request),
@@ -183,6 +191,8 @@ impl Api {
             Api::Fetch => (ApiKey::Fetch, fetch::VERSIONS),
             Api::ListOffsets => (ApiKey::ListOffsets, list_offsets::VERSIONS),
             Api::InitProducerId => (ApiKey::InitProducerId, init_producer_id::VERSIONS),
+            Api::AddPartitionsToTxn => (ApiKey::AddPartitionsToTxn, transactions::VERSIONS),
+            Api::EndTxn => (ApiKey::EndTxn, transactions::VERSIONS),
             Api::DescribeQuorum => (ApiKey::DescribeQuorum, describe_quorum::VERSIONS),
             Api::DescribeLogDirs => (ApiKey::DescribeLogDirs, describe_log_dirs::VERSIONS),
             Api::DescribeConfigs => (ApiKey::DescribeConfigs, describe_configs::VERSIONS),
@@ -221,6 +231,7 @@ impl Api {
                 Requirement::ForReport("log ends and high watermarks of each replica")
             }
             Api::InitProducerId => Requirement::ForOption("--idempotent"),
+            Api::AddPartitionsToTxn | Api::EndTxn => Requirement::ForOption("irregular-input"),
             Api::DescribeQuorum => Requirement::ForReport("the active controller"),
             Api::DescribeLogDirs => {
                 Requirement::ForReport("sizes on disk and failed log directories")
@@ -301,6 +312,7 @@ pub(super) fn encode(
         Request::ConsumerEnds(partitions, isolation) => {
             list_offsets::consumer_request(partitions, topic, *isolation).encode(out, version)
         }
+        Request::Transaction(request) => transactions::encode(request, context, out, version),
         Request::Group(request) => groups::encode(request, topic, out, version),
         Request::Bulk(request) => bulk::encode(request, out, version),
         Request::OnTopic(topic, request) => {
@@ -343,6 +355,7 @@ pub(super) fn decode(
         Request::Features => features::finalized(&features::decode(frame, version)?),
         Request::SupportedFeatures => features::supported(&features::decode(frame, version)?),
         Request::FetchLog(query) => fetch::log_response(reader, query, version)?,
+        Request::Transaction(request) => transactions::decode(request, frame, reader, version)?,
         Request::Group(request) => {
             Response::Group(groups::decode(request, frame, reader, version)?)
         }

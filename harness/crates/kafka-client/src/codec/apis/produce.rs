@@ -51,7 +51,7 @@ pub(crate) fn batch_request(
         .with_timeout_ms(send.timeout_ms))
 }
 
-fn with_batch(topic: &str, partition: i32, batch: Bytes) -> ProduceRequest {
+pub(super) fn with_batch(topic: &str, partition: i32, batch: Bytes) -> ProduceRequest {
     let data = PartitionProduceData::default()
         .with_index(partition)
         .with_records(Some(batch));

@@ -388,7 +388,7 @@ fn has_later_stages(cx: &PipelineContext) -> bool {
 
 /// Returns the number of inputs that have not been consumed.
 ///
-/// The input is written without transactions, so no offset is a marker that consumers skip.
+/// An input follows each transaction marker, so no partition ends with an offset that consumers skip.
 fn lag(consumed: &Offsets, ends: &Offsets) -> i64 {
     let position = |key| consumed.get(key).copied().unwrap_or(0).max(0);
     ends.iter()

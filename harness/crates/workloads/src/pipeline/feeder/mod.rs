@@ -1,6 +1,8 @@
 //! Writes the input. Each partition has one request in flight, and no record is stored twice.
 
+mod irregular;
 mod join;
+mod transaction;
 mod writer;
 
 use std::cell::RefCell;
@@ -277,6 +279,12 @@ impl Feeder {
                 self.cx.tasks.record(Malformed { id }.to_op());
                 self.feed_backlog(size).await;
             }
+            Feed::Irregular => {
+                if let Err(error) = self.feed_irregular().await {
+                    self.cx.tasks.fail(format!("{error:#}"));
+                }
+                self.cx.observed.borrow_mut().backlog = Backlog::Done;
+            }
             Feed::Trickle => self.trickle().await,
         }
     }
@@ -332,8 +340,8 @@ impl Feeder {
     /// Feeds enough to fill a poll in each partition. If that is more than the run may have, it is sent
     /// anyway, and the outputs are not checked.
     async fn feed_full_backlog(&mut self) {
-        let default = self.cx.config.format.record(self.next_id);
-        let sample = self.cx.subject.encode(self.next_id, self.next_id, default);
+        // If the record cannot be encoded, its writer ends the run.
+        let sample = self.cx.input_record(self.next_id).unwrap_or_default();
         let size =
             batches::begin_backlog(&self.cx, self.end_offsets(), &sample, self.inputs_left());
         for _ in 0..size * self.queues.len() / self.cx.join().size() {

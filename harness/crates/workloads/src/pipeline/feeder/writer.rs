@@ -37,7 +37,7 @@ impl PartitionWriter {
                 .input_writer
                 .broker(&self.topic, self.partition)
                 .await;
-            let (ids, records) = self.take_batch(first);
+            let (ids, records) = self.take_batch(first)?;
             let outcome = self.send(&mut process, leader, &ids, records).await;
             for _ in &ids {
                 self.cx.tasks.count_send(outcome);
@@ -69,17 +69,14 @@ impl PartitionWriter {
     }
 
     /// Returns the ids and the records of a batch that begins with `first` and goes on with the queue.
-    fn take_batch(&mut self, first: i64) -> (Vec<i64>, Vec<Record>) {
+    fn take_batch(&mut self, first: i64) -> anyhow::Result<(Vec<i64>, Vec<Record>)> {
         let mut ids = Vec::new();
         let mut records = Vec::new();
         let mut bytes = 0;
-        let format = self.cx.config.format;
-        let join = self.cx.join();
         let queued = std::iter::from_fn(|| self.queue.try_recv().ok());
         for id in std::iter::once(first).chain(queued) {
             self.cx.output_reader.expect_id(id);
-            let default = format.record(join.key_number(id));
-            let mut record = self.cx.subject.encode(id, join.shared_id(id), default);
+            let mut record = self.cx.input_record(id)?;
             if self.ledger.borrow().malformed.contains(&id) {
                 record.value = Some(Malformed::VALUE.to_vec());
             }
@@ -94,7 +91,7 @@ impl PartitionWriter {
                 break;
             }
         }
-        (ids, records)
+        Ok((ids, records))
     }
 
     /// Sends a batch, and records the operation. `leader` is `None` unless the input goes to a broker.
