@@ -7,6 +7,7 @@ use serde_json::Value as Json;
 
 use super::dependency::DependencyUse;
 use super::join::Join;
+use super::record_form::RecordForm;
 use super::side_topic::SideRole;
 use crate::cause::{CauseSummary, Practices};
 
@@ -99,6 +100,8 @@ pub struct ControlRuns {
     pub first_id: i64,
     /// Which inputs share an id and a key.
     pub join: Join,
+    /// Where the records have their ids, and how they are encoded.
+    pub form: RecordForm,
     /// How the outputs relate to the inputs.
     pub shape: Shape,
     /// Whether each output has a total, and came too slowly to show whether a cache merges outputs.

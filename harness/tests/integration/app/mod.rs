@@ -3,6 +3,7 @@
 mod audit;
 mod connections;
 mod errors;
+mod inputs;
 mod postgresql;
 mod untrusted_text;
 

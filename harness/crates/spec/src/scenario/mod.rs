@@ -121,6 +121,7 @@ pub const INCIDENTS: &[(&str, &str)] = &[
     incident!("dependency-drops"),
     incident!("failover"),
     incident!("coordinator-crash"),
+    incident!("irregular-input"),
     incident!("malformed-input"),
 ];
 
