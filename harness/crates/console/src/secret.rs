@@ -13,6 +13,8 @@ pub const HIDDEN: &str = "[hidden]";
 /// A shorter text occurs in unrelated output too.
 const DISTINCTIVE_BYTES_MIN: usize = 4;
 const UNMISTAKABLE_BYTES_MIN: usize = 8;
+/// A text of this length is unmistakable even if it has only letters.
+const PASSPHRASE_BYTES_MIN: usize = 16;
 const QUOTES: [char; 2] = ['"', '\''];
 
 /// The secrets that this process gives to other programs, longest first.
@@ -190,11 +192,11 @@ pub fn hide_unmistakable(text: &str) -> Cow<'_, str> {
     text
 }
 
-/// Returns whether `secret` is neither a number nor made of words, and can be replaced inside JSON.
+/// Returns whether `secret` is neither a number nor an ordinary word, and can be replaced inside JSON.
 fn is_unmistakable(secret: &str) -> bool {
     let has = |test: fn(char) -> bool| secret.contains(test);
     secret.len() >= UNMISTAKABLE_BYTES_MIN
-        && has(|c| c.is_ascii_digit())
+        && (has(|c| c.is_ascii_digit()) || secret.len() >= PASSPHRASE_BYTES_MIN)
         && has(char::is_alphabetic)
         && !has(|c| matches!(c, '"' | '\\' | '\n'))
 }
@@ -460,6 +462,8 @@ mod tests {
         }
         forget_public("--input orders-v2");
         assert_eq!(hide_unmistakable("orders-v2"), "orders-v2");
+        remember_value("correct-horse-battery");
+        assert_eq!(hide_unmistakable("correct-horse-battery"), HIDDEN);
         assert_eq!(
             hide_unmistakable(r#"{"partition":12345678,"group":"g-tok-9f8e7d6c"}"#),
             r#"{"partition":12345678,"group":"g-[hidden]"}"#

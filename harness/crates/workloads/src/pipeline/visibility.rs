@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use plimsoll_checkers::history::pipeline::{Output, PartitionRead};
+use plimsoll_console::secret::hide_unmistakable;
 use plimsoll_kafka_client::messages::records::{Decided, LogEntry, OpenTransactions};
 
 use super::Record;
@@ -130,12 +131,21 @@ pub(super) fn outputs(ids: &[i64], record: &Record) -> Vec<Output> {
         };
         return ids.iter().map(without_contents).collect();
     }
-    let value = record.value.as_deref().unwrap_or_default();
-    let mut output = Output::new(ids.first().copied(), record.key.as_deref(), value);
+    let value = without_secrets(record.value.as_deref().unwrap_or_default());
+    let key = record.key.as_deref().map(without_secrets);
+    let mut output = Output::new(ids.first().copied(), key.as_deref(), &value);
     for (name, value) in &record.headers {
-        output.add_header(name, value);
+        output.add_header(name, &without_secrets(value));
     }
     vec![output]
+}
+
+/// The history hides secrets, and an output must equal that of a control run, which is read from one.
+fn without_secrets(bytes: &[u8]) -> Cow<'_, [u8]> {
+    match str::from_utf8(bytes).map(hide_unmistakable) {
+        Ok(Cow::Owned(hidden)) => hidden.into_bytes().into(),
+        _ => bytes.into(),
+    }
 }
 
 /// Returns the `(offset, id)` pairs of the record at `offset`.
