@@ -163,7 +163,8 @@ impl Incident {
             test.set(Setting::Rate(rate.min(APP_RATE_MAX)));
         }
         if self.needs == Needs::Irregularities && !options.system.properties.has_transactions {
-            return on_kafka(test);
+            let has_own_topics = control_runs.is_some_and(|runs| runs.writes_other_topics);
+            return on_kafka(test, has_own_topics);
         }
         Ok(test)
     }
@@ -285,8 +286,8 @@ fn why_inconclusive(options: &Options, control_runs: &ControlRuns) -> Option<Str
 }
 
 /// Moves a `test` from the built-in broker, which has no transactions, to Apache Kafka. No broker fails in it,
-/// so one is enough, and starts soonest.
-fn on_kafka(test: Overrides) -> anyhow::Result<Overrides> {
+/// so one is enough, and starts soonest. An application that `has_own_topics` may ask for more replicas.
+fn on_kafka(test: Overrides, has_own_topics: bool) -> anyhow::Result<Overrides> {
     if !has_java_and_maven() {
         let reason = "it runs on Apache Kafka, which requires Java 17 and Maven";
         // A user who has said what the input has relies on this incident.
@@ -298,7 +299,7 @@ fn on_kafka(test: Overrides) -> anyhow::Result<Overrides> {
     let builtin_only = [Key::Sites, Key::Bug, Key::Mode, Key::ReplicaLagMaxMessages];
     let mut test = test.without(&builtin_only);
     test.set(Setting::System(SystemChoice::KAFKA));
-    if test.first_of(&CLUSTER_SIZE).is_none() {
+    if !has_own_topics && test.first_of(&CLUSTER_SIZE).is_none() {
         test.set(Setting::Nodes(1));
         test.set(Setting::ReplicationFactor(1));
     }

@@ -70,6 +70,8 @@ pub(super) struct LogPosition {
     pub bytes: u64,
     /// When the log was last read. Any later line was written after this.
     pub read_ns: u64,
+    /// The number of recorded lines that report an error or an input that was left out.
+    pub complaints: usize,
 }
 
 /// The progress of the last backlog, which is a burst of input that a scenario has asked for.

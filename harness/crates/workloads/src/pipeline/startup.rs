@@ -5,6 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Result, bail};
+use plimsoll_checkers::history::pipeline::is_streams_topic;
 use plimsoll_engine::session::ClientStage;
 use plimsoll_kafka_client::messages::groups::CoordinatorKey;
 use tokio::time::{Instant, sleep, timeout};
@@ -241,12 +242,13 @@ impl Idleness {
 
 /// Detects an application that rejects every input, while it has no output yet.
 ///
-/// It commits them, and writes to its log or to a topic that nothing reads instead. A silent application
-/// may be collecting a window, and a topic with a reader may lead to the output, so those get more time.
+/// It commits them, and complains in its log or writes to a topic that nothing reads instead. Any other
+/// application may be collecting a window, and a topic with a reader may lead to the output, so those get
+/// more time.
 #[derive(Default)]
 struct Rejections {
-    /// When it was first seen to have committed, and the end of its log at that time.
-    first_commit: Option<(Instant, u64)>,
+    /// When it was first seen to have committed, and the complaints in its log until then.
+    first_commit: Option<(Instant, usize)>,
 }
 
 impl Rejections {
@@ -255,19 +257,26 @@ impl Rejections {
         if cx.config.kind != PipelineKind::App || has_had_outputs || !cx.has_committed() {
             return false;
         }
-        let (log_bytes, reads_other_topics) = {
+        let (complaints, reads_other_topics) = {
             let observed = cx.observed.borrow();
-            let log_bytes = observed.logs.values().map(|log| log.bytes).sum();
+            let complaints = observed.logs.values().map(|log| log.complaints).sum();
             (
-                log_bytes,
+                complaints,
                 observed.fetched.keys().any(|key| !cx.is_input(key)),
             )
         };
-        let (since, earlier_bytes) = *self.first_commit.get_or_insert((Instant::now(), log_bytes));
+        let (since, earlier) = *self
+            .first_commit
+            .get_or_insert((Instant::now(), complaints));
         if reads_other_topics || since.elapsed() < rest_if_missing(cx.settle_limit()) {
             return false;
         }
-        log_bytes > earlier_bytes || !other_topics::written(cx).await.is_empty()
+        if complaints > earlier {
+            return true;
+        }
+        // Kafka Streams writes a changelog while it collects a window.
+        let written = other_topics::written(cx).await;
+        written.iter().any(|topic| !is_streams_topic(topic))
     }
 }
 

@@ -58,6 +58,14 @@ fn progress(cx: &PipelineContext) -> u64 {
     }
 }
 
+/// Returns whether a `line` that is no error reads as if the application had left an input out. A miss
+/// costs only time, because an application without outputs is then given the whole `settle-limit`.
+fn is_complaint(line: &str) -> bool {
+    let line = line.to_lowercase();
+    let words = ["skip", "reject", "invalid", "malformed", "discard"];
+    words.iter().any(|word| line.contains(word))
+}
+
 /// Records a few of the lines that each instance has logged since the last call.
 pub(super) fn record_logs(cx: &PipelineContext) {
     for instance in cx.instances.iter() {
@@ -71,6 +79,8 @@ pub(super) fn record_logs(cx: &PipelineContext) {
         if errors.is_empty() && lines.is_empty() {
             continue;
         }
+        position.complaints +=
+            errors.len() + lines.iter().filter(|line| is_complaint(line)).count();
         let log = InstanceLog {
             instance: instance.name().to_owned(),
             since_ns,
@@ -122,4 +132,15 @@ async fn evict(cx: &PipelineContext, member: &str) -> bool {
         member: member.to_owned(),
     };
     cx.input.group_call(node, request).await == Some(GroupResponse::Evicted)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_log_of_a_service_that_collects_a_window_has_no_complaint() {
+        assert!(!is_complaint("INFO added 100 orders to the window"));
+        assert!(is_complaint("Skipping an event id that is not a UUID: 17"));
+    }
 }
