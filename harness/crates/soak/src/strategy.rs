@@ -399,7 +399,8 @@ impl<'a> SoakStrategy<'a> {
         if is_violation && Screen::stderr().color {
             plimsoll_console::say::raw(&paint(Status::Invalid, &line));
         } else {
-            say!("{line}");
+            // Its further lines are already indented below the run, whatever they quote.
+            plimsoll_console::say::raw(&plimsoll_console::escape::printable(&line));
         }
     }
 
