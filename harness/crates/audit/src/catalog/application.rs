@@ -159,7 +159,9 @@ impl Incident {
             return Err(unsupported(reason));
         }
         if !test.contains(Key::Rate) && self.name != LONG_OUTAGE {
-            let rate = control_runs.map_or(APP_RATE_MAX, |control_runs| pace(&control_runs, None));
+            let rate = control_runs
+                .as_ref()
+                .map_or(APP_RATE_MAX, |runs| pace(runs, None));
             test.set(Setting::Rate(rate.min(APP_RATE_MAX)));
         }
         if self.needs == Needs::Irregularities && !options.system.properties.has_transactions {
