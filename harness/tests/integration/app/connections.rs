@@ -58,7 +58,7 @@ fn an_application_logs_in_with_its_own_credentials() {
 fn nightly_an_application_logs_in_to_kafka_again_after_faults() {
     require_java();
     for mechanism in ["PLAIN", "SCRAM-SHA-256"] {
-        let options = "--system kafka --faults kill-client,drop-response --time-limit 30";
+        let options = "--system kafka --faults kill-client,drop-response --time-limit 90";
         assert_logs_in(mechanism, &format!("{options} --set control-runs=none"));
     }
 }
