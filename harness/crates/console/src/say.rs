@@ -1,6 +1,6 @@
 //! Prints for the user: results on stdout, and progress and errors on stderr.
 //!
-//! Every line passes through here, so this is where the last secrets and any commands to a CI service
+//! Messages and results pass through here, so this is where the last secrets and any commands to a CI service
 //! are taken out. Write errors are ignored, so a closed pipe neither ends a run nor changes its exit code.
 
 use std::io::{self, Write};

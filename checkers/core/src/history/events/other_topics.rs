@@ -177,7 +177,7 @@ pub struct Rewind {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Restart {
-    /// At that offset, which somebody has restored.
+    /// At that offset, because it has been restored.
     Restored,
     /// At the start of the log, so it reads these offsets again.
     Repeated(Range<i64>),
