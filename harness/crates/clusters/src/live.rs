@@ -93,7 +93,9 @@ impl LiveNodes {
             let clients = Vec::from_iter(
                 namespaces.filter(|netns| nodes.iter().all(|node| node != netns.name())),
             );
-            let start = if effective.options.is_app() && info.security().is_plaintext() {
+            // A topic that the proxy had a shared cluster create would stay there.
+            let is_ours = !info.capabilities.is_shared && info.security().is_plaintext();
+            let start = if effective.options.is_app() && is_ours {
                 Proxy::start_for_application
             } else {
                 Proxy::start

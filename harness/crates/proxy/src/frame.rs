@@ -97,12 +97,22 @@ pub(crate) fn edit<R: Decodable + Encodable + HeaderVersion>(
 ) -> Option<Bytes> {
     let mut body = Untrusted::new(frame);
     ResponseHeader::decode(&mut body, R::header_version(version)).ok()?;
+    edit_body(frame, body, version, change)
+}
+
+/// Returns the message in `frame` after `change`. `body` is what follows its header.
+pub(crate) fn edit_body<M: Decodable + Encodable>(
+    frame: &Bytes,
+    mut body: Untrusted,
+    version: i16,
+    change: impl FnOnce(&mut M) -> bool,
+) -> Option<Bytes> {
     let header = &frame[..frame.len() - body.unread_bytes()];
-    let mut response = R::decode(&mut body, version).ok()?;
-    if body.has_remaining() || !change(&mut response) {
+    let mut message = M::decode(&mut body, version).ok()?;
+    if body.has_remaining() || !change(&mut message) {
         return None;
     }
     let mut edited = BytesMut::from(header);
-    response.encode(&mut edited, version).ok()?;
+    message.encode(&mut edited, version).ok()?;
     Some(edited.freeze())
 }

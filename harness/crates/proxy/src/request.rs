@@ -9,6 +9,8 @@ use kafka_protocol::protocol::{self, Decodable, Encodable, HeaderVersion};
 use plimsoll_broker::kafka::Untrusted;
 use plimsoll_nemesis::faults::Api;
 
+use super::frame::edit_body;
+
 /// The size of the API key, the version and the correlation id.
 const HEADER_START_BYTES: usize = 8;
 
@@ -85,13 +87,7 @@ impl Request {
     ) -> Option<Bytes> {
         let mut rest = Untrusted::new(frame);
         RequestHeader::decode(&mut rest, R::header_version(self.version)).ok()?;
-        let mut edited = BytesMut::from(&frame[..frame.len() - rest.unread_bytes()]);
-        let mut body = R::decode(&mut rest, self.version).ok()?;
-        if !change(&mut body) {
-            return None;
-        }
-        body.encode(&mut edited, self.version).ok()?;
-        Some(edited.freeze())
+        edit_body(frame, rest, self.version, change)
     }
 
     pub fn has_response(&self, frame: &[u8]) -> bool {
