@@ -41,7 +41,7 @@ impl Accuracy {
     }
 }
 
-/// A number of records, or the nanoseconds of an outage. A value of 0 means that there is no figure.
+/// A number of records, a lag, or the nanoseconds of an outage. A value of 0 means that there is no figure.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Amount {
     /// The measured value.
@@ -73,6 +73,15 @@ impl Amount {
         Self::of_records(count.unwrap_or(0), accuracy, config)
     }
 
+    /// Returns the lag of a group that has yet to pass these `offsets`. As in Kafka's own tools, that counts
+    /// offsets and not records, because the polls cannot see which offsets have transaction markers.
+    pub(super) fn of_lag(offsets: &Range<i64>) -> Self {
+        Self {
+            value: offsets.end.abs_diff(offsets.start),
+            accuracy: Accuracy::Exact,
+        }
+    }
+
     pub(super) fn plus(self, other: Self) -> Self {
         Self {
             value: self.value.saturating_add(other.value),
@@ -85,6 +94,12 @@ impl Amount {
         let noun = if self.value == 1 { "record" } else { "records" };
         let (prefix, count) = (self.accuracy.prefix(), with_separators(self.value));
         format!("{prefix}{count} {noun}")
+    }
+
+    /// Formats it as in "a lag of at least 2,700".
+    pub(super) fn lag(self) -> String {
+        let (prefix, count) = (self.accuracy.prefix(), with_separators(self.value));
+        format!("a lag of {prefix}{count}")
     }
 
     /// Formats it as in "at least 49.0 s".

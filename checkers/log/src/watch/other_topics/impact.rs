@@ -96,9 +96,7 @@ impl Impact {
             details.push(match self.anomaly {
                 anomaly if is_measured_in_time(anomaly) => self.amount.duration(),
                 Anomaly::RemovedOffset => format!("{} unread", self.amount.records()),
-                _ if self.anomaly.has(Property::Stoppage) => {
-                    format!("{} waiting", self.amount.records())
-                }
+                _ if self.anomaly.has(Property::Stoppage) => self.amount.lag(),
                 _ => self.amount.records(),
             });
         }

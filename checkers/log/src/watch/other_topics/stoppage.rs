@@ -18,15 +18,10 @@ use super::{Accuracy, Amount, Assessment, first_names, key};
 pub(super) fn assess(event: &WatchEvent, stoppage: &Stoppage) -> Assessment {
     let (anomaly, recommendation) = classify(&stoppage.symptom);
     let waiting = waiting_offsets(&stoppage.symptom).filter(|offsets| !offsets.is_empty());
-    let accuracy = match stoppage.symptom {
-        // The topic is known to have transaction markers, which take offsets too.
-        Symptom::OpenTransaction { .. } => Accuracy::AtMost,
-        _ => Accuracy::Exact,
-    };
-    let amount = waiting.map(|offsets| Amount::of_offsets(offsets, accuracy, &event.config));
+    let amount = waiting.map(Amount::of_lag);
     let mut clause = describe(event, stoppage);
     if let Some(amount) = amount {
-        clause += &format!(", with {} waiting", amount.records());
+        clause += &format!(", with {}", amount.lag());
     }
     let evidence = evidence(event, stoppage);
     let mut found = Assessment::permitted(anomaly, clause, evidence, recommendation);
@@ -128,7 +123,7 @@ pub(super) fn describe(event: &WatchEvent, stoppage: &Stoppage) -> String {
         }
         (Activity::Group(_), _) => format!("had committed nothing in {}", key(event)),
         (Activity::Broker(_), _) => "had not responded".to_owned(),
-        (Activity::Replication(_), _) => "had had replicas out of sync".to_owned(),
+        (Activity::Replication(_), _) => "had been behind its leaders".to_owned(),
         (Activity::Controller(_), _) => "had been out of sync".to_owned(),
         (Activity::Quorum, _) => "had been without a majority".to_owned(),
     };
@@ -142,7 +137,7 @@ pub(super) fn describe_resumption(event: &WatchEvent, activity: &Activity) -> St
         Activity::Writes => "was getting records again".to_owned(),
         Activity::Group(_) => format!("was no longer held up in {}", key(event)),
         Activity::Broker(_) => "was responding again".to_owned(),
-        Activity::Replication(_) => "no longer had replicas out of sync".to_owned(),
+        Activity::Replication(_) => "was no longer behind its leaders".to_owned(),
         Activity::Controller(_) => "was no longer out of sync".to_owned(),
         Activity::Quorum => "had a majority again".to_owned(),
     };

@@ -354,7 +354,7 @@ fn a_watch_has_everything_that_stopped_in_its_headline_with_a_fix_for_each() {
     assert_eq!(
         log_report(&history).headline(),
         "Writes have stopped in clicks. A group has lost its consumers, and no longer reads orders \
-         (504 records waiting, group billing)."
+         (a lag of 504, group billing)."
     );
     assert_contains(
         &opening(&history),

@@ -8,7 +8,6 @@
 //! last round. `stoppages` turns the difference between two rounds into events, and `changes`
 //! finds the change that came just before.
 
-mod acls;
 mod changes;
 mod groups;
 mod lag;
@@ -20,11 +19,11 @@ mod partition;
 mod poll;
 mod progress;
 mod quorum;
-mod quotas;
 mod record_age;
 mod replication;
 mod resets;
 mod rhythm;
+mod rules;
 mod stall;
 mod stoppages;
 #[cfg(test)]

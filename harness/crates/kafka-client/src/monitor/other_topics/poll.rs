@@ -84,6 +84,15 @@ pub(crate) struct Reading {
     pub epoch_end: Option<(i32, i64)>,
 }
 
+/// A list that a broker is not asked for in every round, and that the client may not be allowed to read.
+#[derive(Debug, Default)]
+pub(crate) enum Listing<T> {
+    #[default]
+    NotAsked,
+    Withheld,
+    Read(T),
+}
+
 /// The responses of one broker in one round.
 #[derive(Debug, Default)]
 pub(crate) struct Poll {
@@ -102,14 +111,8 @@ pub(crate) struct Poll {
     pub settings: BTreeMap<String, Option<TopicConfig>>,
     /// Those of the missing topics that the client may not describe, if the broker was asked.
     pub denied_topics: Option<BTreeSet<String>>,
-    /// Whether the broker was asked for the ACLs.
-    pub has_read_acls: bool,
-    /// The ACLs, unless it withheld them.
-    pub acls: Option<BTreeSet<Acl>>,
-    /// Whether the broker was asked for the quotas.
-    pub has_read_quotas: bool,
-    /// The quotas, unless it withheld them.
-    pub quotas: Option<QuotaValues>,
+    pub acls: Listing<BTreeSet<Acl>>,
+    pub quotas: Listing<QuotaValues>,
     /// The log directories that have failed, if the broker was asked.
     pub offline_dirs: Vec<String>,
     /// The state of the controllers, if the broker was asked and can forward the question.
@@ -158,16 +161,16 @@ async fn read_remainder(
     }
     // Some brokers advertise these two requests, and close the connection when they get one.
     if plan.reads_acls {
-        if let Ok(Some(BulkResponse::Acls(acls))) = bulk(broker, BulkRequest::Acls).await {
-            poll.acls = acls;
-        }
-        poll.has_read_acls = true;
+        poll.acls = match bulk(broker, BulkRequest::Acls).await {
+            Ok(Some(BulkResponse::Acls(Some(acls)))) => Listing::Read(acls),
+            _ => Listing::Withheld,
+        };
     }
     if plan.reads_quotas {
-        if let Ok(Some(BulkResponse::Quotas(quotas))) = bulk(broker, BulkRequest::Quotas).await {
-            poll.quotas = quotas;
-        }
-        poll.has_read_quotas = true;
+        poll.quotas = match bulk(broker, BulkRequest::Quotas).await {
+            Ok(Some(BulkResponse::Quotas(Some(quotas)))) => Listing::Read(quotas),
+            _ => Listing::Withheld,
+        };
     }
     if plan.reads_log_dirs
         && let Some(BulkResponse::OfflineDirs(dirs)) =

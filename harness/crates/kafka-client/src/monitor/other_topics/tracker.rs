@@ -9,15 +9,14 @@ use plimsoll_checkers::history::events::{
 };
 
 use super::Round;
-use super::acls::Acls;
 use super::changes::Changes;
 use super::groups::Groups;
 use super::nodes::Brokers;
 use super::partition::Partition;
 use super::poll::{Plan, Poll, Target, select};
 use super::quorum::Quorum;
-use super::quotas::Quotas;
 use super::replication::Replication;
+use super::rules::Rules;
 use super::stoppages::{Stop, Stoppages, Subject};
 use super::topic::{Presence, Topic};
 use super::view::{TopicKey, View, is_probe_topic};
@@ -50,8 +49,7 @@ pub(crate) struct Tracker {
     brokers: Brokers,
     quorum: Quorum,
     replication: Replication,
-    acls: Acls,
-    quotas: Quotas,
+    rules: Rules,
     changes: Changes,
     stoppages: Stoppages,
     /// The events that have not been taken yet.
@@ -76,7 +74,7 @@ impl Tracker {
         let missing = topics.filter(|(_, topic)| topic.presence == Presence::Missing);
         let missing = BTreeSet::from_iter(missing.map(|(key, _)| key.name.clone()));
         let is_informant = self.informant() == Some(broker);
-        let reads_acls = is_informant && self.acls.is_due(self.round, self.is_ending);
+        let reads_acls = is_informant && self.rules.are_acls_due(self.round, self.is_ending);
         Plan {
             broker,
             round: self.round.number,
@@ -88,7 +86,7 @@ impl Tracker {
             known_groups: self.groups.known_to(broker),
             described_groups: self.unassigned_groups(broker),
             reads_acls,
-            reads_quotas: is_informant && !reads_acls && self.quotas.is_due(self.round),
+            reads_quotas: is_informant && !reads_acls && self.rules.are_quotas_due(self.round),
             reads_log_dirs: self.replication.is_behind(broker),
             reads_quorum: is_informant && self.quorum.is_due(self.round, self.is_ending),
         }
@@ -272,19 +270,7 @@ impl Tracker {
     /// Adds the ACLs and the quotas that `poll` has read.
     fn add_rules(&mut self, poll: &Poll) {
         let round = self.round;
-        let mut found = Vec::new();
-        if poll.has_read_acls {
-            let changes = self
-                .acls
-                .observe(poll.acls.as_ref(), round, &mut self.changes);
-            found.extend(changes.into_iter().map(WatchedChange::Acl));
-        }
-        if poll.has_read_quotas {
-            let changes = self
-                .quotas
-                .observe(poll.quotas.as_ref(), round, &mut self.changes);
-            found.extend(changes.into_iter().map(WatchedChange::Quota));
-        }
+        let found = self.rules.observe(poll, round, &mut self.changes);
         self.events
             .extend(found.into_iter().map(|change| WatchEvent {
                 seen_ns: round.end_ns,

@@ -1,10 +1,9 @@
 //! States the verdict on a log in a sentence or two.
 
 use plimsoll_checkers::guarantees::{Flush, Replication, Scope};
-use plimsoll_checkers::history::Requirement;
 use plimsoll_checkers::other_topics::is_watched;
 use plimsoll_checkers::{
-    Anomaly, LogVerdict, LossCause, Measures, Permitted, Property, Validity, log_anomalies,
+    Anomaly, LogVerdict, LossCause, Measures, Permitted, Property, Reason, Validity, log_anomalies,
 };
 
 use super::{at_risk, changes, loss_cause, other_topics};
@@ -85,13 +84,8 @@ fn inconclusive_watch(context: &Context<'_>, verdict: &LogVerdict) -> String {
     if impacts.any(|impact| impact.anomaly.has(Property::Stoppage)) {
         return no_loss(context, verdict);
     }
-    let goal = context.meta.header.fault_goal;
-    let awaits_change = goal.is_some_and(|goal| goal.requires == Requirement::Change);
-    let followed = verdict.other_topics.as_ref();
-    let is_uneventful = measures.changes_under_load == 0
-        && verdict.affected_topics.is_empty()
-        && !followed.is_some_and(|followed| followed.has_changes());
-    let caveat = if awaits_change && is_uneventful {
+    let no_change = Reason::NoChangeUnderWatch.into();
+    let caveat = if context.verdict.not_tested().contains(&no_change) {
         "However, no failure or restart affected that topic."
     } else {
         "However, the watch could not check everything."

@@ -16,7 +16,7 @@ fn a_group_that_stops_committing_may_be_stuck_until_it_commits_again() {
     };
     assert_eq!(
         assert_unconfirmed(stalled()),
-        "A group has stopped committing, and may be stuck, in orders (120 records waiting, group billing)."
+        "A group has stopped committing, and may be stuck, in orders (a lag of 120, group billing)."
     );
     let mut watch = stalled();
     write(&mut watch, 1, true);
@@ -36,7 +36,7 @@ fn an_open_transaction_prevents_a_pass_unless_it_ends_or_the_group_may_stop() {
     let (headline, _, fix) = assert_stopped(watch);
     assert_eq!(
         headline,
-        "An open transaction keeps a group from reading orders (up to 220 records waiting, group billing)."
+        "An open transaction keeps a group from reading orders (a lag of 220, group billing)."
     );
     assert_eq!(fix, Recommendation::AbortTransaction);
     assert_no_alarm(held_back(&["group:billing"]));
@@ -192,7 +192,7 @@ fn a_consumer_that_exits_in_a_restart_is_announced_and_prevents_a_pass() {
     let (headline, cause, fix) = assert_stopped(watch);
     assert_eq!(
         headline,
-        "A group has lost its consumers, and no longer reads orders (120 records waiting, group billing)."
+        "A group has lost its consumers, and no longer reads orders (a lag of 120, group billing)."
     );
     assert!(cause.contains("n3 stopped responding"), "{cause}");
     assert!(cause.contains("--may-stop group:billing"), "{cause}");
@@ -336,6 +336,6 @@ fn the_backlog_of_a_group_is_a_lower_bound_after_a_wipe_below_its_offset() {
     let fix = verdict.findings[0].recommendation;
     assert_eq!(fix, Some(Recommendation::KeepBrokerDisks));
     let headline = super::headline(&verdict);
-    let expected = "(at least 160 records waiting, group billing)";
+    let expected = "(a lag of at least 160, group billing)";
     assert!(headline.contains(expected), "{headline}");
 }
