@@ -105,6 +105,9 @@ pub(crate) fn evaluate(
             .iter()
             .flat_map(|control_runs| control_runs.untested_topics.iter().cloned())
             .collect(),
+        rejected_topics: measured()
+            .flat_map(|run| run.pipeline.rejected_topics.iter().cloned())
+            .collect(),
         has_spread_keys: measured().any(|run| run.pipeline.spread_key_count.is_some()),
         wall_ms: planned().map(|record| record.wall_ms).sum(),
         incident_ms: measured().map(|run| run.scenario.incident_ms).sum(),

@@ -1,5 +1,7 @@
 //! The result of an audit, from which all of its reports are rendered.
 
+use std::collections::BTreeSet;
+
 use plimsoll_checkers::Validity;
 use plimsoll_report::{ChangedTimers, Effect, Outcome};
 use plimsoll_run::FinishedRun;
@@ -57,6 +59,9 @@ pub(crate) struct AuditResult {
     /// The topics that an application writes, and that no incident checks.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub untested_topics: Vec<String>,
+    /// The topics to which an incident has rejected a write of the application.
+    #[serde(skip)]
+    pub rejected_topics: BTreeSet<String>,
     /// Whether the order of an input key could be checked only within each output partition.
     #[serde(skip)]
     pub has_spread_keys: bool,

@@ -8,8 +8,10 @@ use anyhow::anyhow;
 use plimsoll_checkers::cause::CauseSummary;
 use plimsoll_checkers::clients::library_causes::ExampleFinding;
 use plimsoll_checkers::history::History;
-use plimsoll_checkers::history::events::MissingFeature;
+use plimsoll_checkers::history::events::{MissingFeature, topic_of};
+use plimsoll_checkers::history::request_log::Reply;
 use plimsoll_checkers::models::Unit;
+use plimsoll_checkers::timeline::Requests;
 use plimsoll_checkers::{AnyVerdict, StoredVerdict};
 use plimsoll_report::comparison::SmallTimeline;
 use plimsoll_report::sites::SiteMap;
@@ -107,6 +109,8 @@ pub struct PipelineFacts {
     pub exit_count: Option<u64>,
     /// The number of input keys whose order could be checked only within each output partition.
     pub spread_key_count: Option<u64>,
+    /// The topics to which a fault has rejected a write.
+    pub rejected_topics: BTreeSet<String>,
 }
 
 /// A measurement of the `app`, `group` and `txn` workloads, such as consumer lag.
@@ -158,7 +162,10 @@ impl FinishedRun {
             } else {
                 ScenarioMeasures::default()
             },
-            pipeline: PipelineFacts::new(report.verdict()),
+            pipeline: PipelineFacts {
+                rejected_topics: rejected_topics(&timeline.requests),
+                ..PipelineFacts::new(report.verdict())
+            },
         })
     }
 
@@ -209,6 +216,23 @@ impl PipelineFacts {
             early_crash_count: verdict.counts.early_crash_count,
             exit_count: verdict.counts.exit_count,
             spread_key_count: verdict.counts.spread_key_count,
+            rejected_topics: BTreeSet::new(),
         }
     }
+}
+
+/// Returns the topics of the writes to which the proxy itself responded with an error that is not retriable.
+fn rejected_topics(requests: &Requests) -> BTreeSet<String> {
+    let rejected = requests.iter().filter(|request| {
+        let is_refused = matches!(
+            request.reply(),
+            Reply::Error {
+                is_retriable: false,
+                ..
+            }
+        );
+        is_refused && !request.is_forwarded
+    });
+    let partitions = rejected.filter_map(|request| request.produced());
+    partitions.map(topic_of).map(str::to_owned).collect()
 }

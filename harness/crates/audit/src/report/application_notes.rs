@@ -1,5 +1,7 @@
 //! What the table of an application's audit means, and what it does not show.
 
+use std::collections::BTreeSet;
+
 use plimsoll_checkers::cause::CauseKind;
 use plimsoll_checkers::history::pipeline::{ControlRuns, DependencyUse, Usage, is_streams_topic};
 use plimsoll_clusters::INSTANCE_LOG_DIR;
@@ -134,8 +136,9 @@ pub(super) fn limits_of_dependencies(control_runs: &ControlRuns) -> String {
     Vec::from_iter(limits).join(" ")
 }
 
-/// Says what a pass does not show about the topics of an application with these `control_runs`.
-pub(super) fn limits_of_topics(control_runs: &ControlRuns) -> String {
+/// Says what a pass does not show about the topics of an application with these `control_runs`. The
+/// incidents have `rejected` a write to some of them.
+pub(super) fn limits_of_topics(control_runs: &ControlRuns, rejected: &BTreeSet<String>) -> String {
     let mut sentences = Vec::new();
     if !control_runs.silent_topics.is_empty() {
         sentences.push(format!(
@@ -143,13 +146,10 @@ pub(super) fn limits_of_topics(control_runs: &ControlRuns) -> String {
             and_list(&Vec::from_iter(&control_runs.silent_topics))
         ));
     }
-    let early = control_runs
-        .early_topics
-        .intersection(&control_runs.written_topics);
-    let early = Vec::from_iter(early);
+    let early = Vec::from_iter(control_runs.early_topics.difference(rejected));
     if !early.is_empty() {
         sentences.push(format!(
-            "Only the first inputs lead to a write to {}, so its rejection may have come too late.",
+            "Not tested: a failed write to {}, which only the first inputs lead to.",
             and_list(&early)
         ));
     }
@@ -207,13 +207,13 @@ mod tests {
             (json!({}), ""),
             (json!({"intermediate_topics": ["app-changelog"]}), ""),
             (json!({"intermediate_topics": ["cache"]}), "cache is read"),
-            (
-                json!({"written_topics": ["new-shops"], "early_topics": ["new-shops"]}),
-                "a write to new-shops",
-            ),
+            (json!({"early_topics": ["new-shops"]}), "write to new-shops"),
+            (json!({"early_topics": ["new-users"]}), ""),
             (json!({"silent_topics": ["payments"]}), "join with payments"),
         ] {
-            let limits = limits_of_topics(&serde_json::from_value(control_runs).unwrap());
+            let rejected = BTreeSet::from(["new-users".to_owned()]);
+            let limits =
+                limits_of_topics(&serde_json::from_value(control_runs).unwrap(), &rejected);
             assert!(limits.contains(expected), "{limits}");
             assert_eq!(limits.is_empty(), expected.is_empty(), "{limits}");
         }

@@ -37,7 +37,8 @@ impl Report<'_> {
         }
         if result.valid == Validity::Valid {
             explanation.push(limits_of_pass(self.manifest, result));
-            explanation.extend(self.control_runs.map(limits_of_topics));
+            let of_topics = |control_runs| limits_of_topics(control_runs, &result.rejected_topics);
+            explanation.extend(self.control_runs.map(of_topics));
             explanation.extend(self.control_runs.map(limits_of_dependencies));
         }
         Headline {
