@@ -1,7 +1,8 @@
 """Charges for meter readings. It commits before its work if the second argument is `early`.
 
 The first argument is the form of the records: `avro` or `protobuf` with a schema registry, or `uuid` for JSON
-whose id must be a UUID. Like most services, it skips a record that does not have that form.
+whose id must be a UUID. `number` is JSON with a numeric id, and `float` reads that as JavaScript does.
+Like most services, it skips a record that does not have that form.
 `dump DIRECTORY` writes Avro readings as a dump of a real topic has them.
 """
 
@@ -59,6 +60,11 @@ def with_uuid(value):
     return json.dumps({"charge_id": str(uuid.uuid4()), **charge(str(event), reading["kwh"])})
 
 
+def with_number(value):
+    reading = json.loads(value, parse_int=float if form == "float" else int)
+    return json.dumps(charge(int(reading["reading_id"]), reading["kwh"]))
+
+
 def compile_messages():
     from grpc_tools import protoc
 
@@ -82,7 +88,7 @@ if form == "dump":
     sys.exit()
 
 messages = compile_messages() if form == "protobuf" else None
-convert = {"avro": avro, "protobuf": protobuf, "uuid": with_uuid}[form]
+convert = {"avro": avro, "protobuf": protobuf, "uuid": with_uuid, "number": with_number, "float": with_number}[form]
 kafka = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
 consumer = Consumer({**kafka, "group.id": "meters", "enable.auto.commit": False, "auto.offset.reset": "earliest"})
 producer = Producer({**kafka, "enable.idempotence": True})

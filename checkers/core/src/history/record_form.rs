@@ -12,6 +12,9 @@ pub struct RecordForm {
     pub input_id: Option<String>,
     /// The fields that could get it, if those records have no placeholder. The most likely comes first.
     pub input_id_candidates: Vec<String>,
+    /// One of the long numbers that those records have in `input_id`, if they have any. An id then replaces only
+    /// the last digits.
+    pub long_id: Option<String>,
     /// Where an output has its id, in the syntax of `--output-id`.
     pub output_id: Option<String>,
     /// Whether the run only searches for `output_id`.

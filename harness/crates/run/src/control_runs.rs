@@ -208,37 +208,46 @@ fn search_for_ids(
     if matches!(options.output_id, OutputId::Value) {
         input_ids.push(None);
     }
-    for input_id in input_ids {
+    let search = |form: RecordForm| -> anyhow::Result<RecordForm> {
         let settings = ControlRuns {
             join: first.join,
-            form: RecordForm {
-                input_id,
-                is_search: true,
-                registry: first.form.registry.clone(),
-                ..RecordForm::default()
-            },
+            form,
             ..ControlRuns::default()
         };
         write_control_runs(draft, &settings)?;
-        let form = match run(
-            &calm.clone().with(Setting::AppInstances(1)),
-            out,
-            interrupted,
-        ) {
-            Ok(history) => learn_control_runs(&history, None)?.form,
+        let options = calm.clone().with(Setting::AppInstances(1));
+        Ok(learn_control_runs(&run(&options, out, interrupted)?, None)?.form)
+    };
+    for input_id in input_ids {
+        let form = match search(RecordForm {
+            input_id,
+            is_search: true,
+            registry: first.form.registry.clone(),
+            ..RecordForm::default()
+        }) {
+            Ok(form) => form,
             Err(error) if interrupted.load(Ordering::Relaxed) => return Err(error),
             // The application may refuse the unusual ids of a search, as when it looks them up.
             Err(_) => continue,
         };
-        if let Some(place) = &form.output_id {
-            say!(
-                "plimsoll: found the id of each input in the outputs, at {place}; starting the runs without faults again"
-            );
-            return Ok(Some(RecordForm {
-                is_search: false,
-                ..form
-            }));
+        let Some(place) = &form.output_id else {
+            continue;
+        };
+        // This search differs from the last one only in the length of the ids.
+        if let Some(example) = &form.long_id
+            && search(form.clone())?.output_id.is_none()
+        {
+            bail!(UsageError(format!(
+                "even without faults, the application changes ids as long as {example} on their way to {place}, although it copies short ones; it may read them as floats or in 32 bits, so read them as text or in 64 bits"
+            )));
         }
+        say!(
+            "plimsoll: found the id of each input in the outputs, at {place}; starting the runs without faults again"
+        );
+        return Ok(Some(RecordForm {
+            is_search: false,
+            ..form
+        }));
     }
     Ok(None)
 }

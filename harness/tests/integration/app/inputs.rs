@@ -90,6 +90,24 @@ fn nightly_dumped_events_get_ids_in_place_of_their_uuids() {
 
 #[test]
 #[ignore = "nightly: requires confluent-kafka and fastavro"]
+fn nightly_dumped_ids_keep_their_length_so_that_rounding_them_is_noticed() {
+    let sandbox = Sandbox::new();
+    let event = |n| format!(r#"{{"reading_id":18439201172543119{n},"kwh":{n}}}"#);
+    let events = Vec::from_iter((10..30).map(event)).join("\n");
+    std::fs::write(sandbox.path().join("events"), events).unwrap();
+    audit_meters(&sandbox, "number", "--input-file events");
+
+    let (python, script) = (require_python("fastavro"), fixture_path("apps/meters.py"));
+    let line = "audit --input readings --output charges --input-file events --app";
+    let app = format!("{python:?} -B {script:?} float late");
+    let output = sandbox.command(line).arg(app).output().unwrap();
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(64), "{error}");
+    assert!(error.contains("1843920117254311910"), "{error}");
+}
+
+#[test]
+#[ignore = "nightly: requires confluent-kafka and fastavro"]
 fn nightly_dumped_avro_records_need_only_the_port_of_their_registry() {
     let (sandbox, registry) = (Sandbox::new(), Registry::start());
     let dump = Command::new(require_python("fastavro"))

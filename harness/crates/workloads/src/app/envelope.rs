@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
 
+use super::id_field;
+
 /// Returns the id of the only input that the JSON `text` contains, as a string or as an object.
 /// `value` returns the value of an input.
 pub(super) fn find_input(text: &str, value: &dyn Fn(i64) -> Vec<u8>) -> Option<i64> {
@@ -30,7 +32,7 @@ fn find_all(json: &Json, value: &dyn Fn(i64) -> Vec<u8>) -> BTreeSet<i64> {
     let text = json.to_string();
     let mut numbers = text
         .split(|c: char| !c.is_ascii_digit())
-        .filter_map(|digits| digits.parse().ok());
+        .filter_map(id_field::id_in);
 
     match (numbers.find(is_input), json) {
         (Some(id), _) => BTreeSet::from([id]),

@@ -8,6 +8,8 @@ use super::uuid;
 
 /// Each candidate costs a short run.
 const CANDIDATES_MAX: usize = 3;
+/// An id takes the last this many digits of a number. Those before them can stay as the user's record has them.
+const ID_DIGITS: usize = 8;
 
 /// Returns the pointers of the fields that may identify the `samples`, the most likely first. Such a field has
 /// another value in each of them, and is a UUID or has the name of an id.
@@ -17,7 +19,7 @@ pub(super) fn candidates(samples: &[Json]) -> Vec<String> {
         let ids = samples.iter().filter_map(|sample| {
             let field = sample.pointer(pointer)?;
             let is_id = is_name_of_id(pointer) || field.as_str().is_some_and(uuid::is_uuid);
-            (is_id && with_id(field, 1).is_some()).then(|| field.to_string())
+            (is_id && with_id(field, 1, false).is_some()).then(|| field.to_string())
         });
         BTreeSet::from_iter(ids).len() == samples.len()
     });
@@ -55,18 +57,47 @@ fn is_name_of_id(pointer: &str) -> bool {
 }
 
 /// Returns `id` in the form of `field`: a number, a UUID, or a text with one number such as `ORD-0042`.
-pub(super) fn with_id(field: &Json, id: i64) -> Option<Json> {
-    if field.is_u64() {
-        return Some(id.into());
-    }
-    let text = field.as_str()?;
-    if uuid::is_uuid(text) {
+/// If it `keeps_length`, a [long](is_long) number loses only its last digits.
+pub(super) fn with_id(field: &Json, id: i64, keeps_length: bool) -> Option<Json> {
+    if field.as_str().is_some_and(uuid::is_uuid) {
         return Some(uuid::of(id).into());
     }
-    let digits = text.trim_matches(|c: char| !c.is_ascii_digit());
+    let digits = digits_of(field)?;
+    let kept = if keeps_length {
+        digits.len().saturating_sub(ID_DIGITS)
+    } else {
+        0
+    };
+    let width = digits.len() - kept;
+    let new = format!("{}{id:0width$}", &digits[..kept]);
+    Some(match field.as_str() {
+        Some(text) => text.replacen(&digits, &new, 1).into(),
+        None => new.parse::<u64>().ok()?.into(),
+    })
+}
+
+/// Returns whether `field` has a number with more digits than an id takes. Such a number may not fit in 32 bits,
+/// or in a float.
+pub(super) fn is_long(field: &Json) -> bool {
+    digits_of(field).is_some_and(|digits| digits.len() > ID_DIGITS)
+}
+
+/// Returns the digits of the one number that `field` is or contains.
+fn digits_of(field: &Json) -> Option<String> {
+    if field.is_u64() {
+        return Some(field.to_string());
+    }
+    let digits = field.as_str()?.trim_matches(|c: char| !c.is_ascii_digit());
     digits.parse::<u64>().ok()?;
-    let width = digits.len();
-    Some(text.replacen(digits, &format!("{id:0width$}"), 1).into())
+    Some(digits.to_owned())
+}
+
+/// Returns the id at the end of `digits`, unless they are not a number.
+pub(super) fn id_in(digits: &str) -> Option<i64> {
+    digits.parse::<u64>().ok()?;
+    digits[digits.len().saturating_sub(ID_DIGITS)..]
+        .parse()
+        .ok()
 }
 
 #[cfg(test)]
@@ -98,7 +129,20 @@ mod tests {
             (json!("2026-ORD-1"), None),
             (json!(1.5), None),
         ] {
-            assert_eq!(with_id(&field, 17), expected);
+            assert_eq!(with_id(&field, 17, true), expected);
+            assert!(!is_long(&field));
         }
+    }
+
+    #[test]
+    fn a_long_number_can_keep_its_length() {
+        let number = json!(1_843_920_117_254_311_936_u64);
+        let long = json!(1_843_920_117_200_000_017_u64);
+        assert!(is_long(&number));
+        assert_eq!(with_id(&number, 17, false), Some(json!(17)));
+        assert_eq!(id_in(&long.to_string()), Some(17));
+        assert_eq!(with_id(&number, 17, true), Some(long));
+        let text = with_id(&json!("T-202601081234"), 17, true);
+        assert_eq!(text, Some(json!("T-202600000017")));
     }
 }

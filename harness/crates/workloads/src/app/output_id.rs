@@ -7,13 +7,13 @@ use plimsoll_schemas::first_avro_number;
 use regex_lite::Regex;
 use serde_json::Value as Json;
 
-use super::{RecordTemplate, uuid};
+use super::{RecordTemplate, id_field, uuid};
 use crate::pipeline::Record;
 
 /// The part of an output record that holds the id.
 ///
 /// That part must be a copy of the input value, or contain the UUID of one input, or exactly one number, as
-/// `order-17` does.
+/// `order-17` does. Only the last digits of a long number are the id.
 #[derive(Clone, Debug)]
 pub enum OutputId {
     /// The whole value.
@@ -90,7 +90,7 @@ fn only_number(text: &str) -> Option<i64> {
     let is_binary =
         |c: char| c == char::REPLACEMENT_CHARACTER || c.is_control() && !c.is_whitespace();
     let digits = text.trim_matches(|c: char| !c.is_ascii_digit() && !is_binary(c));
-    digits.parse().ok()
+    id_field::id_in(digits)
 }
 
 impl FromStr for OutputId {

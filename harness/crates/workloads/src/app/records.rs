@@ -112,8 +112,9 @@ impl Records {
         };
         let contents = self.schemas.contents(&sample);
         self.schemas.problem()?;
+        let keeps_length = self.form.long_id.is_some();
         let new = contents
-            .and_then(|json| id_field::with_id(json.pointer(pointer)?, shown_id))
+            .and_then(|json| id_field::with_id(json.pointer(pointer)?, shown_id, keeps_length))
             .with_context(|| {
                 format!("a record of --input-file has no id in {pointer}, unlike those of the control runs")
             })?;
@@ -197,6 +198,7 @@ impl Records {
         let mut form = self.form.clone();
         if form.is_search {
             form.output_id = self.search().map(|place| place.to_string());
+            form.long_id = self.long_id();
         } else if !self.have_ids() {
             let samples = self.settings.samples.iter();
             let contents: Option<Vec<_>> =
@@ -208,13 +210,23 @@ impl Records {
         Ok(form)
     }
 
+    /// Returns the first long id that the samples have in the field that identifies them.
+    fn long_id(&self) -> Option<String> {
+        let pointer = self.form.input_id.as_ref()?;
+        self.settings.samples.iter().find_map(|sample| {
+            let contents = self.schemas.contents(sample)?;
+            let field = contents.pointer(pointer)?;
+            id_field::is_long(field).then(|| field.to_string())
+        })
+    }
+
     fn search(&self) -> Option<OutputId> {
         let sent = self.sent.borrow();
         let outputs = Vec::from_iter(self.seen.take().into_iter().map(|stored| Seen {
             decoded: self.decode(&stored).into_owned(),
             stored,
         }));
-        let mut places = match &self.settings.output_id {
+        let mut places = match &self.output_id {
             OutputId::Value => search::candidates(&outputs, &sent),
             named => vec![named.clone()],
         };
