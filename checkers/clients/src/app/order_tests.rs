@@ -222,6 +222,27 @@ fn a_write_that_is_applied_while_an_earlier_one_is_rejected_overtakes_its_retry(
 }
 
 #[test]
+fn a_retry_is_not_blamed_for_outputs_that_were_first_sent_to_different_partitions() {
+    let elsewhere = |request| Request {
+        partition: Some("output-1".to_owned()),
+        ..request
+    };
+    let log = RequestLog {
+        requests: vec![
+            elsewhere(rejected(&[1], 1, 3)),
+            applied(&[2, 3], 2, 3),
+            applied(&[1, 4, 6], 4, 5),
+            elsewhere(applied(&[5], 6, 7)),
+        ],
+        has_gaps: false,
+    };
+    let partitions: [&[i64]; 2] = [&[2, 3, 1, 4, 6], &[5]];
+    let verdict = finish(run("").push(log.to_op()), SAME_KEY, partitions);
+    assert!(verdict.violations.contains(&Anomaly::ReorderedOutput));
+    assert_eq!(causes(&verdict), [PartitionerIgnoresKey; 2]);
+}
+
+#[test]
 fn a_retry_is_not_blamed_for_an_order_that_is_wrong_even_without_faults() {
     let outputs = [3, 1, 2, 4, 5, 6];
     let calm = check_sends(&[applied(&outputs, 1, 2)], &outputs);

@@ -82,6 +82,10 @@ pub(super) fn reordering(context: &Context<'_>, input: &Input<'_>, by: i64) -> C
     if reorders_without_faults(context) {
         return CauseKind::ProcessedOutOfOrder;
     }
+    // The two outputs were first sent to different partitions, between which no producer keeps an order.
+    if context.moves_keys_without_fault && first.produced() != overtaking.produced() {
+        return CauseKind::PartitionerIgnoresKey;
+    }
     let was_retried = first.sent_ns <= overtaking.sent_ns && first.outcome() != Outcome::Ok;
     // Of several outputs, the one that was overtaken need not be the first.
     let has_retried_another = context.facts.expected.count(input.id) > 1
