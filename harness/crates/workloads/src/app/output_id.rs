@@ -41,7 +41,9 @@ impl OutputId {
     ) -> Vec<i64> {
         let fields = self.fields(stored, decoded);
         let id = |field: &String| {
-            (template.id_in(field))
+            // The default template would take all digits of a long number.
+            let copied = template.id_in(field);
+            (copied.and_then(|id| id_field::id_in(&id.to_string())))
                 .or_else(|| uuid::id_in(field))
                 .or_else(|| only_number(field))
         };
@@ -166,6 +168,17 @@ mod tests {
             );
             assert_eq!(parsed.to_string(), source);
         }
+    }
+
+    #[test]
+    fn a_long_number_ends_with_the_id_even_if_the_template_is_a_plain_number() {
+        let record = Record {
+            value: Some(r#"{"order":1843920117200000017}"#.into()),
+            ..Record::default()
+        };
+        let place = OutputId::Json("/order".to_owned());
+        let template = "{id}".parse().unwrap();
+        assert_eq!(place.extract(&record, &record, &template), [17]);
     }
 
     #[test]
