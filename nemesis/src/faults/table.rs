@@ -108,7 +108,7 @@ table! {
         DependencyHangs = dependency("dependency-hangs", "got no response from a dependency");
         /// Up to six responses become connection resets.
         DependencyDrops = dependency("dependency-drops", "lost a response from a dependency");
-        /// HTTP requests get the statuses 500, 503 and 429 in turn, and are discarded.
+        /// HTTP requests get an error status, and are discarded.
         DependencyErrors = dependency("dependency-errors", "got an error from a dependency");
     }
     /// A maintenance operation, which only a scenario step can start.

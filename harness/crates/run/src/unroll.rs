@@ -266,6 +266,12 @@ mod tests {
                 new_topic,
                 "cold start",
                 "dependency-errors registry",
+                "dependency-errors api",
+                "cold start",
+                "dependency-errors registry",
+                "dependency-errors api",
+                "cold start",
+                "dependency-errors registry",
             ]
         );
         assert_eq!(faults("dependency-hangs", json!({})).len(), 4);

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -58,6 +58,8 @@ pub struct Gate {
     destination: String,
     fault: watch::Sender<Option<Armed>>,
     traffic: Mutex<Traffic>,
+    /// The number of faults with an error status that have hit it, and have been healed.
+    past_errors: AtomicUsize,
 }
 
 /// The bytes of one read.
@@ -151,6 +153,7 @@ impl Gate {
             destination: destination.to_owned(),
             fault: watch::Sender::new(None),
             traffic: Mutex::default(),
+            past_errors: AtomicUsize::new(0),
         }
     }
 
@@ -215,17 +218,18 @@ impl Gate {
             if let Some(fault) = fault
                 && fault.hit(instance, chunk)
             {
-                hit = Some((fault.kind, fault.hits - 1));
+                hit = Some(fault.kind);
             }
             // Do not notify the waiters: only a heal may wake the connections that hang.
             false
         });
         match hit {
             None => Ok(()),
-            Some((FaultKind::DependencyErrors, earlier)) => {
+            Some(FaultKind::DependencyErrors) => {
+                let earlier = self.past_errors.load(Ordering::Relaxed);
                 Err(Interruption::Status(http::status(earlier)))
             }
-            Some((FaultKind::DependencyHangs, _)) => {
+            Some(FaultKind::DependencyHangs) => {
                 // This cannot fail, because `self` owns the sender.
                 let _ = self.fault.subscribe().wait_for(Option::is_none).await;
                 Err(Interruption::Reset)
@@ -353,8 +357,8 @@ impl Nemesis for DependencyNemesis {
             let Armed { kind, hits, .. } = gate.fault.send_replace(None)?;
             let destination = &gate.destination;
             Some(if kind == FaultKind::DependencyErrors {
-                let statuses = http::statuses(hits);
-                format!("{hits} requests to {destination} got an error status ({statuses})")
+                let status = http::status(gate.past_errors.fetch_add(1, Ordering::Relaxed));
+                format!("{hits} requests to {destination} got the status {status}")
             } else {
                 format!("{hits} connections to {destination} were reset")
             })
@@ -465,9 +469,13 @@ mod tests {
         let head = b"POST /hook HTTP/1.1\r\nContent-Length: 8000000\r\n\r\n";
         let request = [&head[..], &vec![b' '; 8_000_000]].concat();
         for status in ["500", "503", "429", "500"] {
-            let response = response_to(&api, &request).await;
-            let expected = format!("HTTP/1.1 {status} ");
-            assert!(response.starts_with(&expected), "{response}");
+            for _ in 0..2 {
+                let response = response_to(&api, &request).await;
+                let expected = format!("HTTP/1.1 {status} ");
+                assert!(response.starts_with(&expected), "{response}");
+            }
+            nemesis.heal(1, targets).unwrap();
+            nemesis.start(&planned, &view, targets).unwrap();
         }
         assert_eq!(response_to(&other, head).await, "ok");
         assert!(nemesis.traffic()["api:80"].is_http);

@@ -11,7 +11,8 @@ use tokio::io::{AsyncWriteExt, copy, sink};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-/// A fault returns these in turn. Some clients retry only 5xx, and others only 429 and 503.
+/// Successive faults return these in turn. Some clients retry only 5xx, and others only 429 and 503. One fault
+/// keeps its status, because a client may treat the first response to a request differently from later ones.
 const STATUSES: [StatusCode; 3] = [
     StatusCode::INTERNAL_SERVER_ERROR,
     StatusCode::SERVICE_UNAVAILABLE,
@@ -32,15 +33,9 @@ pub(super) fn starts_request(bytes: &[u8]) -> bool {
     }
 }
 
-/// Returns the status for a request that a fault hits after `earlier` others.
+/// Returns the status of a fault that follows `earlier` others on the same dependency.
 pub(super) fn status(earlier: usize) -> StatusCode {
     STATUSES[earlier % STATUSES.len()]
-}
-
-/// Lists the statuses that the first `hits` requests got.
-pub(super) fn statuses(hits: usize) -> String {
-    let used = STATUSES.iter().take(hits).map(StatusCode::as_str);
-    Vec::from_iter(used).join(", ")
 }
 
 /// Sends `status` and ends the connection.
