@@ -8,6 +8,8 @@ use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::{PoisonError, RwLock};
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
 /// The text that replaces a secret.
 pub const HIDDEN: &str = "[hidden]";
 /// A shorter text occurs in unrelated output too.
@@ -16,6 +18,12 @@ const UNMISTAKABLE_BYTES_MIN: usize = 8;
 /// A text of this length is unmistakable even if it has only letters.
 const PASSPHRASE_BYTES_MIN: usize = 16;
 const QUOTES: [char; 2] = ['"', '\''];
+/// All but the unreserved characters of RFC 3986.
+const RESERVED_IN_URL: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~');
 
 /// The secrets that this process gives to other programs, longest first.
 static KNOWN: RwLock<Vec<String>> = RwLock::new(Vec::new());
@@ -129,7 +137,7 @@ pub fn possible_passwords() -> Vec<String> {
     passwords
 }
 
-/// Makes [`hide_known`] remove `value`, both verbatim and as it appears in JSON.
+/// Makes [`hide_known`] remove `value`, verbatim and as it appears in JSON or in a URL.
 pub fn remember_value(value: &str) {
     // A JAAS string or a URL has a password of its own.
     remember_literals(value);
@@ -138,7 +146,11 @@ pub fn remember_value(value: &str) {
     let mut known = KNOWN.write().unwrap_or_else(PoisonError::into_inner);
     // Logs are redacted line by line, and a private key has several lines.
     let lines = value.lines().filter(|line| is_distinctive(line));
-    for form in lines.chain([value, escaped, &escape_non_ascii(escaped)]) {
+    let in_url = utf8_percent_encode(value, RESERVED_IN_URL).to_string();
+    // Python leaves a slash as it is, and a form has a plus for a space.
+    let (in_path, in_form) = (in_url.replace("%2F", "/"), in_url.replace("%20", "+"));
+    let in_ascii = escape_non_ascii(escaped);
+    for form in lines.chain([value, escaped, &in_ascii, &in_url, &in_path, &in_form]) {
         if !form.trim().is_empty() && !known.iter().any(|secret| secret == form) {
             known.push(form.to_owned());
         }
@@ -487,6 +499,17 @@ mod tests {
             hide_known("pw upward pwd 'pw'"),
             "[hidden] upward pwd '[hidden]'"
         );
+    }
+
+    #[test]
+    fn removes_a_secret_from_the_query_of_a_url() {
+        remember_value("Zk9x+Qw7/a-b=");
+        for encoded in ["Zk9x%2BQw7%2Fa-b%3D", "Zk9x%2BQw7/a-b%3D"] {
+            assert_eq!(
+                hide_known(&format!("/price?t={encoded}")),
+                "/price?t=[hidden]"
+            );
+        }
     }
 
     #[test]
