@@ -52,7 +52,7 @@ pub use plimsoll_checkers_core::finding::{
 };
 pub use plimsoll_checkers_core::history::{DataLoss, FaultAction, FaultDescription, FaultEffect};
 pub use plimsoll_checkers_core::measures::{Latency, MIN_OUTAGE_NS, PartitionOutages, Spans};
-pub use plimsoll_checkers_core::statistics::{and_list, quantile, with_separators};
+pub use plimsoll_checkers_core::statistics::{and_list, quantile, shell_quote, with_separators};
 pub use plimsoll_checkers_core::timeline::{FAULT_MARGIN_NS, FaultWindow, Timeline};
 pub use plimsoll_checkers_core::verdict::{
     AnomalySummary, Counts, StoredVerdict, Totals, Validity, Verdict,

@@ -1,4 +1,4 @@
-//! The quantile definition and the formats of numbers and lists that verdicts and reports share.
+//! The quantile definition and the formats of numbers, lists and arguments that verdicts and reports share.
 
 /// Returns the `q`-quantile of `sorted`, or `None` if it is empty. The slice must be ascending.
 ///
@@ -46,6 +46,20 @@ pub fn and_list(items: &[impl AsRef<str>]) -> String {
 pub fn seconds(time_ns: u64) -> String {
     let tenths = time_ns.saturating_add(50_000_000) / 100_000_000;
     format!("{}.{} s", tenths / 10, tenths % 10)
+}
+
+/// Quotes an argument for a POSIX shell, if necessary.
+pub fn shell_quote(arg: &str) -> String {
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || "-_=./,:@+".contains(c);
+    if !arg.is_empty() && arg.chars().all(is_safe) {
+        return arg.to_owned();
+    }
+    // A command is shown on one line, and this form can spell a line break.
+    if arg.contains('\n') {
+        let escaped = arg.replace('\\', "\\\\").replace('\'', "\\'");
+        return format!("$'{}'", escaped.replace('\n', "\\n"));
+    }
+    format!("'{}'", arg.replace('\'', "'\\''"))
 }
 
 #[cfg(test)]

@@ -33,7 +33,7 @@ use plimsoll_checkers_core::history::events::{
     Activity, ConsumerState, NameList, TopicsFollowed, UncheckedReason, WatchEvent, WatchedChange,
 };
 use plimsoll_checkers_core::history::{History, Requirement};
-use plimsoll_checkers_core::statistics::{and_list, seconds};
+use plimsoll_checkers_core::statistics::{and_list, seconds, shell_quote};
 
 pub use self::amount::{Accuracy, Amount};
 use self::current::current_events;
@@ -147,7 +147,7 @@ fn stopped(assessed: &[(&WatchEvent, Assessment)]) -> Vec<NotTested> {
     }
     worst.dedup_by_key(|found| found.anomaly);
     let names = Vec::from_iter(names.into_iter().take(NAMES_SHOWN)).join(",");
-    let mut names = Some(names);
+    let mut names = Some(shell_quote(&names));
     let reasons = worst.into_iter().map(|found| {
         let evidence = found.cause.evidence.trim_end_matches('.').to_owned();
         match names.take() {

@@ -2,6 +2,7 @@
 
 use std::str::FromStr;
 
+use plimsoll_checkers::shell_quote;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_systems::{BrokerConfig, SystemChoice};
 use serde::{Deserialize, Serialize};
@@ -216,20 +217,6 @@ impl FromStr for Overrides {
             .map(|word| Ok(word.parse::<Setting>()?))
             .collect()
     }
-}
-
-/// Quotes an argument for a POSIX shell, if necessary.
-pub fn shell_quote(arg: &str) -> String {
-    let is_safe = |c: char| c.is_ascii_alphanumeric() || "-_=./,:@+".contains(c);
-    if !arg.is_empty() && arg.chars().all(is_safe) {
-        return arg.to_owned();
-    }
-    // A command is shown on one line, and this form can spell a line break.
-    if arg.contains('\n') {
-        let escaped = arg.replace('\\', "\\\\").replace('\'', "\\'");
-        return format!("$'{}'", escaped.replace('\n', "\\n"));
-    }
-    format!("'{}'", arg.replace('\'', "'\\''"))
 }
 
 #[cfg(test)]

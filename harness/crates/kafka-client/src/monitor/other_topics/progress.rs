@@ -251,6 +251,9 @@ impl Progress {
         if is_joined && commit.initial_state == InitialState::Empty {
             self.pace.rhythm.note_late_start();
         }
+        if is_final {
+            self.pace.rhythm.note_end();
+        }
         let mut changes = Vec::new();
         if offset > last.offset {
             changes.extend(self.advance(last, commit, log));

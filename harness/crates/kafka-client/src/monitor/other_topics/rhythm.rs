@@ -39,6 +39,8 @@ pub(super) struct Rhythm {
     is_late: bool,
     /// Whether the advances have ever been regular enough to expect more.
     is_steady: bool,
+    /// Whether the watch is in its final check.
+    is_ending: bool,
     /// The negative logarithm of the probability of the present silence.
     surprise: f64,
 }
@@ -94,6 +96,11 @@ impl Rhythm {
         self.is_late = true;
     }
 
+    /// Notes that the final check has begun, after which a silence can no longer turn out to be an interruption.
+    pub fn note_end(&mut self) {
+        self.is_ending = true;
+    }
+
     pub fn is_steady(&self) -> bool {
         self.is_steady
     }
@@ -133,7 +140,12 @@ impl Rhythm {
 
     /// Returns whether an advance is overdue. It takes two of them to know how often they come.
     pub fn is_broken(&self) -> bool {
-        self.advances >= 2 && !self.is_on_time()
+        let is_overdue = if self.is_ending {
+            self.silent_rounds > tolerance(self.longest_pause())
+        } else {
+            !self.is_on_time()
+        };
+        self.advances >= 2 && is_overdue
     }
 
     pub fn is_long_silent(&self) -> bool {

@@ -29,6 +29,7 @@ impl Writes {
     /// Adds a round in which the topic got no records.
     pub fn observe_silence(&mut self, round: Round) {
         if round.is_final {
+            self.rhythm.note_end();
             return;
         }
         if self.rhythm.silent_rounds == 0 {

@@ -139,7 +139,8 @@ fn a_long_pause_hides_no_later_stop_unless_it_is_a_habit() {
     assert_stopped(after(&[(0, 10), (20, 30), (12, 0)]));
     assert_stopped(after(&[(0, 60), (20, 2), (12, 0)]));
     assert_stopped(after(&[(0, 40), (10, 20), (10, 20), (10, 20), (12, 0)]));
-    assert_no_alarm(after(&[(0, 10), (20, 30), (5, 0)]));
+    assert_stopped(after(&[(0, 10), (5, 30), (6, 0)]));
+    assert_no_alarm(after(&[(0, 10), (20, 30), (5, 1)]));
     assert_no_alarm(after(&[(0, 6), (20, 6), (20, 0)]));
     assert_no_alarm(after(&[(0, 15), (12, 15), (12, 15), (12, 15), (12, 0)]));
 }
