@@ -197,7 +197,14 @@ fn stalls(
     for (previous, end_ns) in previous_commits.zip(ends_ns) {
         let sent_ns = sends.map_or(0, |sends| first_sent_ns(sends, previous.offset));
         let start_ns = previous.time_ns.max(sent_ns).max(period_ns.start);
-        let idle = idle_spans(start_ns..end_ns.min(period_ns.end), work_ns).into_iter();
+        // An outage that has begun lasts until its commit, even if the inputs end before that.
+        let has_begun = period_ns.end.saturating_sub(start_ns) > limit_ns && end_ns != u64::MAX;
+        let end_ns = if has_begun {
+            end_ns
+        } else {
+            end_ns.min(period_ns.end)
+        };
+        let idle = idle_spans(start_ns..end_ns, work_ns).into_iter();
         spans.extend(idle.filter(|(from_ns, to_ns)| to_ns.saturating_sub(*from_ns) > limit_ns));
     }
     Some(spans)
@@ -294,6 +301,12 @@ mod tests {
         }
         run.push(commit(offsets(4, 30 * inputs_per_step)).to_op());
         History::new(Some(run.header), run.ops).unwrap()
+    }
+
+    #[test]
+    fn an_outage_outlasts_the_inputs_only_if_it_began_while_they_were_sent() {
+        assert_eq!(downtime_s(&[1, 2, 3, 4, 64], None, 19), Some(60));
+        assert_eq!(downtime_s(&[1, 2, 3, 4, 64], None, 5), Some(0));
     }
 
     #[test]
