@@ -114,7 +114,10 @@ fn save(run: Run<'_>, report: &mut RunReport<'_>) -> anyhow::Result<()> {
     report.write(dir.path())?;
     dir.compress_journal().context("compressing the journal")?;
     let verdict = report.verdict();
-    if verdict.valid() == Validity::Valid {
+    // A control run is never valid, because it checks no outputs. They can contain a secret, though.
+    let is_quiet_control_run =
+        verdict.valid() == Validity::Unknown && verdict.not_tested() == [Reason::ControlRun.into()];
+    if verdict.valid() == Validity::Valid || is_quiet_control_run {
         dir.remove_node_data(&run.cluster.system.description.data);
         if verdict.anomaly_counts().is_empty() {
             DiskEvidence::remove(dir.path());
