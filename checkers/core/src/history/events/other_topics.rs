@@ -394,8 +394,11 @@ pub struct TopicsFollowed {
     pub partitions: u64,
     /// The number of groups whose offsets were read, or `None` if no broker listed its groups.
     pub groups: Option<u64>,
-    /// Whether the controllers had a majority in the last poll, or `None` if they never responded.
+    /// Whether the controllers had a majority in the last poll. `None` if they never responded, or no broker did then.
     pub has_quorum: Option<bool>,
+    /// Whether no broker responded to the last poll. Nothing is then known about the end of the watch.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_cut_off: bool,
     /// The number of times that another replica became leader.
     pub elections: u64,
     /// The number of those whose winner was last seen outside the ISR, but may have joined it since.

@@ -488,6 +488,7 @@ impl Tracker {
     pub fn followed(&self) -> TopicsFollowed {
         let listed = BTreeSet::from_iter(self.topics.keys().map(|key| &key.name));
         let is_hidden = |name: &&String| !self.is_probe(name) && !listed.contains(name);
+        let is_cut_off = self.brokers.responding().is_empty();
         let mut followed = TopicsFollowed {
             is_initial: !self.is_ending,
             topics: (!self.views.is_empty()).then_some(self.topics.len() as u64),
@@ -496,7 +497,12 @@ impl Tracker {
                 .map(|topics| topics.iter().filter(is_hidden).collect()),
             unread_groups: self.groups.unread(),
             restarted_groups: self.groups.restarted(),
-            has_quorum: self.quorum.has_majority(),
+            has_quorum: if is_cut_off {
+                None
+            } else {
+                self.quorum.has_majority()
+            },
+            is_cut_off,
             ..TopicsFollowed::default()
         };
         let (mut stale_groups, mut moved_groups) = (BTreeSet::new(), BTreeSet::new());

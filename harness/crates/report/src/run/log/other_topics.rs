@@ -132,7 +132,10 @@ pub(in crate::run) fn watched_topics(verdict: &LogVerdict) -> String {
     let notes = [
         elections(followed),
         controllers(followed).to_owned(),
-        text_if(followed.hidden.is_none(), maybe_hidden),
+        text_if(
+            followed.hidden.is_none() && !followed.is_cut_off,
+            maybe_hidden,
+        ),
         listed(
             "Groups whose offsets were already outside the log",
             &followed.stale_groups,
@@ -170,6 +173,7 @@ fn controllers(followed: &TopicsFollowed) -> &'static str {
     match followed.has_quorum {
         Some(true) => "The controllers had a majority at the end.",
         Some(false) => "The controllers had no majority at the end.",
+        None if followed.is_cut_off => "No broker responded at the end.",
         None => "The controllers were not followed, because the brokers describe no KRaft quorum.",
     }
 }

@@ -24,6 +24,17 @@ fn a_broker_that_stays_down_prevents_a_pass_unless_it_may_stop() {
 }
 
 #[test]
+fn nothing_is_said_about_the_controllers_once_no_broker_responds() {
+    let mut cluster = orders(&[1, 2]);
+    cluster.quorum = Some(QuorumState::Denied);
+    let mut watch = Watch::start(cluster);
+    watch.down.extend([1, 2, 3]);
+    watch.rounds(2);
+    let followed = watch.verdict().other_topics.unwrap();
+    assert_eq!((followed.has_quorum, followed.is_cut_off), (None, true));
+}
+
+#[test]
 fn a_new_address_is_the_likely_cause_of_a_broker_that_cannot_be_reached() {
     // With the port of n1, that broker responds in its place.
     for (port, responds) in [(9999, false), (1, true)] {
