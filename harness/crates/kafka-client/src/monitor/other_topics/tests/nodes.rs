@@ -30,7 +30,7 @@ fn nothing_is_said_about_the_controllers_once_no_broker_responds() {
     let mut watch = Watch::start(cluster);
     watch.down.extend([1, 2, 3]);
     watch.rounds(2);
-    let followed = watch.verdict().other_topics.unwrap();
+    let followed = watch.verdict().other_topics.clone().unwrap();
     assert_eq!((followed.has_quorum, followed.is_cut_off), (None, true));
 }
 
