@@ -51,6 +51,12 @@ pub struct TopicConfig {
     /// `max.message.bytes`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_message_bytes: Option<u64>,
+    /// `message.timestamp.before.max.ms`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub timestamp_before_max_ms: Option<i64>,
+    /// `message.timestamp.after.max.ms`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub timestamp_after_max_ms: Option<i64>,
     /// Whether it is known to list throttled replicas (KIP-73). A reassignment sets and removes those, so
     /// they do not count among the [`changes`](Self::changes).
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -108,7 +114,7 @@ impl TopicState {
 
 impl TopicConfig {
     /// Kafka's names for the fields but the last, in their order.
-    pub const NAMES: [&'static str; 7] = [
+    pub const NAMES: [&'static str; 9] = [
         "min.insync.replicas",
         "unclean.leader.election.enable",
         "flush.messages",
@@ -116,6 +122,8 @@ impl TopicConfig {
         "retention.ms",
         "retention.bytes",
         "max.message.bytes",
+        "message.timestamp.before.max.ms",
+        "message.timestamp.after.max.ms",
     ];
 
     /// Kafka's names for the lists of throttled replicas.
@@ -129,7 +137,17 @@ impl TopicConfig {
         fn parse<T: FromStr>(value: Option<&str>) -> Option<T> {
             value?.to_lowercase().parse().ok()
         }
-        let [min_insync, unclean, flush, policy, ms, bytes, size] = Self::NAMES.map(&lookup);
+        let [
+            min_insync,
+            unclean,
+            flush,
+            policy,
+            ms,
+            bytes,
+            size,
+            before,
+            after,
+        ] = Self::NAMES.map(&lookup);
         let throttled = Self::THROTTLE_NAMES.map(lookup);
         Self {
             min_insync: parse(min_insync),
@@ -139,6 +157,8 @@ impl TopicConfig {
             retention_ms: parse(ms),
             retention_bytes: parse(bytes),
             max_message_bytes: parse(size),
+            timestamp_before_max_ms: parse(before),
+            timestamp_after_max_ms: parse(after),
             is_throttled: throttled.iter().flatten().any(|list| !list.is_empty()),
         }
     }
@@ -168,11 +188,19 @@ impl TopicConfig {
         self.is_compacted() && earlier.cleanup_policy.is_some() && !earlier.is_compacted()
     }
 
-    /// Returns whether the topic refuses records that the `earlier` settings accepted: large ones, or
-    /// those without a key.
+    /// Returns whether the topic refuses records that the `earlier` settings accepted: large ones, those
+    /// without a key, or those whose timestamp is far from the broker's clock.
     pub fn accepts_less_than(&self, earlier: &Self) -> bool {
-        let sizes = self.max_message_bytes.zip(earlier.max_message_bytes);
-        self.compacts_unlike(earlier) || sizes.is_some_and(|(size, earlier)| size < earlier)
+        fn is_lower<T: Ord>(limit: Option<T>, earlier: Option<T>) -> bool {
+            limit.is_some() && limit < earlier
+        }
+        self.compacts_unlike(earlier)
+            || is_lower(self.max_message_bytes, earlier.max_message_bytes)
+            || is_lower(
+                self.timestamp_before_max_ms,
+                earlier.timestamp_before_max_ms,
+            )
+            || is_lower(self.timestamp_after_max_ms, earlier.timestamp_after_max_ms)
     }
 
     /// Returns whether retention can remove records that the `earlier` settings kept.
@@ -192,7 +220,7 @@ impl TopicConfig {
         policy.is_some_and(|policy| policy.contains(name))
     }
 
-    fn values(&self) -> [Option<String>; 7] {
+    fn values(&self) -> [Option<String>; 9] {
         [
             self.min_insync.map(|count| count.to_string()),
             self.unclean_elections
@@ -202,6 +230,8 @@ impl TopicConfig {
             self.retention_ms.map(|ms| ms.to_string()),
             self.retention_bytes.map(|bytes| bytes.to_string()),
             self.max_message_bytes.map(|bytes| bytes.to_string()),
+            self.timestamp_before_max_ms.map(|ms| ms.to_string()),
+            self.timestamp_after_max_ms.map(|ms| ms.to_string()),
         ]
     }
 }

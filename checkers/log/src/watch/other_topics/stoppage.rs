@@ -154,7 +154,7 @@ fn evidence(event: &WatchEvent, stoppage: &Stoppage) -> String {
         }
         Symptom::NoMembers(_) => format!("The {subject} was reading, and now has no members."),
         Symptom::NoCommits(waiting) => format!(
-            "The {subject} stands at offset {} of {}, and committed more often before. Its consumers are stuck or throttled, or they read without committing.",
+            "The {subject} stands at offset {} of {}, and was not that far behind before. Its consumers are stuck or throttled, or they read without committing.",
             waiting.start,
             key(event)
         ),

@@ -9,6 +9,7 @@ use plimsoll_checkers::history::events::NameList;
 
 use super::BASELINE_ROUNDS;
 use super::poll::Poll;
+use super::rhythm::tolerance;
 use crate::messages::bulk::{GroupOffsets, ListedGroup};
 
 /// For how many rounds to ask about a group that nobody lists. An ACL may have hidden it for good.
@@ -35,6 +36,7 @@ pub(super) struct Group {
     has_stopped: bool,
     /// Whether it has had members again after that.
     was_restarted: bool,
+    absences: Absences,
     /// Its offsets, if they were read in this round.
     pub offsets: Option<GroupOffsets>,
     /// Its members' partitions, if they were read in this round.
@@ -42,6 +44,14 @@ pub(super) struct Group {
     /// Whether it had any offsets when they were last read. `None` if they never were.
     has_offsets: Option<bool>,
     unlisted_rounds: usize,
+}
+
+/// The past periods in which a group had no members. Their lengths are in rounds.
+#[derive(Debug, Default)]
+struct Absences {
+    count: usize,
+    total: usize,
+    longest: usize,
 }
 
 /// Every group that has been listed.
@@ -141,7 +151,30 @@ impl Groups {
 }
 
 impl Group {
+    /// Returns whether, in the round with this number, it is a job that is between two runs. Its members have
+    /// then come back several times, have mostly been away, and are not overdue.
+    pub fn is_between_runs(&self, round: usize) -> bool {
+        let Some(since) = self.empty_since else {
+            return false;
+        };
+        let Absences {
+            count,
+            total,
+            longest,
+        } = self.absences;
+        count >= 2 && 2 * total + BASELINE_ROUNDS > since && round - since <= tolerance(longest)
+    }
+
     fn add_listing(&mut self, broker: i32, listed: ListedGroup, round: usize) {
+        if let Some(since) = self.empty_since
+            && !listed.is_empty
+            && round > since
+        {
+            let absences = &mut self.absences;
+            absences.count += 1;
+            absences.total += round - since;
+            absences.longest = absences.longest.max(round - since);
+        }
         // A deposed coordinator may list the group too. As long as either listing has members,
         // `empty_since` is reset in every round.
         self.empty_since = listed.is_empty.then(|| self.empty_since.unwrap_or(round));

@@ -33,9 +33,16 @@ impl Availability {
         let Some(obstacle) = obstacle(state, config, responding) else {
             return self.end(true);
         };
+        // A round ends only once the requests to a leader that hangs have timed out.
+        let is_silent = matches!(obstacle, WriteObstacle::SilentLeader(_));
+        let from_ns = if is_silent {
+            round.start_ns
+        } else {
+            round.end_ns
+        };
         let outage = self.outage.get_or_insert(WriteOutage {
-            from_ns: round.end_ns,
-            until_ns: round.end_ns,
+            from_ns,
+            until_ns: from_ns,
             is_over: false,
             is_unresolved: false,
             replicas: state.replicas.len(),

@@ -216,6 +216,7 @@ impl Partition {
             has_leader_epoch: committed.has_leader_epoch,
             round,
             empty_since: group.empty_since,
+            is_between_runs: group.is_between_runs(round.number),
             was_joined: group.was_joined,
             initial_state: group.initial_state,
             log_start,

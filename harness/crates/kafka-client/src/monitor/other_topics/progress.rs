@@ -45,6 +45,8 @@ pub(super) struct Commit {
     pub round: Round,
     /// The round since which the group has had no members.
     pub empty_since: Option<usize>,
+    /// Whether it is a job whose members are likely to come back.
+    pub is_between_runs: bool,
     /// Whether the group has ever had a member.
     pub was_joined: bool,
     /// What the group was when the watch began.
@@ -326,11 +328,8 @@ impl Progress {
         let is_unlike_consumers =
             last.has_leader_epoch && !commit.has_leader_epoch && !self.pace.has_omitted_epoch;
         self.pace.advance(last, commit);
-        if self.pace.is_behind {
-            self.lag
-                .add_late_commit(commit.offset..log.high_watermark, commit.round);
-        } else if commit.initial_state != InitialState::Absent {
-            self.lag.add_timely_commit();
+        if commit.initial_state != InitialState::Absent {
+            self.review_lag(commit, log.high_watermark);
         }
         if !had_no_members(last, commit) || self.has_unjoined_consumers {
             // A reset can follow the last member, or precede the first, within one poll.
@@ -355,6 +354,14 @@ impl Progress {
             });
         }
         None
+    }
+
+    fn review_lag(&mut self, commit: Commit, end: i64) {
+        if self.pace.is_behind {
+            self.lag.add_late_commit(commit.offset..end, commit.round);
+        } else {
+            self.lag.add_timely_commit();
+        }
     }
 
     fn rewind(&mut self, last: Commit, commit: Commit, log: Watermark) -> Vec<OffsetChange> {
@@ -382,7 +389,7 @@ impl Progress {
         let waiting = if is_caught_up { end..end } else { waiting };
         self.stall.extend(end, commit.round);
         let symptom = if has_members {
-            self.symptom_with_members(waiting, stable)
+            self.symptom_with_members(waiting, stable, commit)
         } else {
             self.symptom_without_members(waiting, commit)
         };
@@ -391,7 +398,12 @@ impl Progress {
         }
     }
 
-    fn symptom_with_members(&self, waiting: Range<i64>, stable: Option<i64>) -> Option<Symptom> {
+    fn symptom_with_members(
+        &self,
+        waiting: Range<i64>,
+        stable: Option<i64>,
+        commit: Commit,
+    ) -> Option<Symptom> {
         let rhythm = &self.pace.rhythm;
         let reached = waiting.start..waiting.end.min(waiting.start + MARKERS + 1);
         // Some producers keep every transaction open for a minute, as those of Flink and Kafka Connect do.
@@ -405,10 +417,22 @@ impl Progress {
         // A few offsets at the end of a quiet log can all be markers or aborted records.
         let has_work =
             self.stall.has_grown(waiting.end) || waiting.end - waiting.start > self.pace.step_max;
-        let is_unusual = rhythm.has_stopped() || rhythm.is_broken() && self.stall.is_long();
+        let is_unusual = rhythm.has_stopped()
+            || rhythm.is_broken() && self.stall.is_long()
+            || self.has_hung_early(&waiting, commit);
         // Members that have returned to a stopped group have yet to show that they work.
         (is_unusual && has_work || self.stall.stop().is_some())
             .then_some(Symptom::NoCommits(waiting))
+    }
+
+    /// Returns whether a group whose commits have shown no interval has been silent for longer than consumers
+    /// usually are. Most of what is `waiting` must be new, because the group was otherwise behind long before.
+    fn has_hung_early(&self, waiting: &Range<i64>, commit: Commit) -> bool {
+        let rhythm = &self.pace.rhythm;
+        commit.initial_state == InitialState::Running
+            && rhythm.silent_rounds > SILENT_ROUNDS_MAX
+            && !rhythm.is_on_time()
+            && waiting.end - self.first_end > self.first_end - waiting.start
     }
 
     /// Returns whether the group counts as reading this partition since the start of the watch.
@@ -426,7 +450,7 @@ impl Progress {
         // Only its commits show that a group without members is reading.
         let may_be_pause =
             commit.initial_state == InitialState::Empty && !self.pace.rhythm.has_stopped();
-        if !self.was_working(commit) || may_be_pause {
+        if !self.was_working(commit) || may_be_pause || commit.is_between_runs {
             return None;
         }
         if commit.was_joined {

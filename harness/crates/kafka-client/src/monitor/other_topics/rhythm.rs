@@ -59,7 +59,7 @@ pub(super) fn is_reportable(rounds: usize, is_final: bool) -> bool {
 }
 
 /// Returns the longest silence that is no surprise after a `pause`.
-fn tolerance(pause: usize) -> usize {
+pub(super) fn tolerance(pause: usize) -> usize {
     2 * pause + 1
 }
 

@@ -4,10 +4,12 @@
 //! group has been seen to commit more often. It does not count if an earlier pause was about half as long or
 //! longer. Without an open transaction, it also does not count if the log is quiet and no more offsets are left
 //! than the group has committed in one step, because those can all be transaction markers or aborted records.
+//! A group that has not been seen to commit twice gets about 70 s.
 //!
 //! Without members, it counts if the group was reading at the start of the watch, or has committed regularly
 //! since. A group that a job joins now and then has done neither. If its members had been waiting for records, it
 //! counts even while there are none. Members that leave as soon as they reach the end have finished a job.
+//! It does not count either if the members keep coming back, and have not stayed away for unusually long.
 
 use plimsoll_checkers::history::events::Symptom;
 

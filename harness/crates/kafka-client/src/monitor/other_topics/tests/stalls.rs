@@ -176,6 +176,94 @@ fn a_group_that_may_commit_rarely_is_only_named() {
     assert_eq!(assert_no_alarm(watch).silent_groups.names, ["billing"]);
 }
 
+#[test]
+fn a_group_that_hangs_before_its_second_commit_counts_unless_it_was_far_behind_already() {
+    let hang = |end| {
+        let mut cluster = orders(&[1, 2]);
+        cluster.orders().end = end;
+        let mut watch = Watch::start(cluster);
+        write(&mut watch, 25, false);
+        watch
+    };
+    assert!(assert_unconfirmed(hang(220)).contains("may be stuck"));
+    assert_eq!(
+        assert_no_alarm(hang(90_000)).silent_groups.names,
+        ["billing"]
+    );
+}
+
+/// Writes `written` records in each round, while `billing` commits `read` more.
+fn read_at(watch: &mut Watch, rounds: usize, written: i64, read: i64) {
+    for _ in 0..rounds {
+        watch.cluster.orders().end += written;
+        let offset = watch.cluster.group("billing").offsets["orders"][&0];
+        watch.cluster.commit("billing", offset + read);
+        watch.rounds(1);
+    }
+}
+
+#[test]
+fn a_group_that_crawls_after_a_restart_is_behind_although_its_lag_has_not_doubled() {
+    let restart = |read| {
+        let mut watch = steady();
+        write(&mut watch, 20, false);
+        read_at(&mut watch, 12, 10, read);
+        watch
+    };
+    assert!(assert_stopped(restart(1)).0.contains("no longer keeps up"));
+    assert_no_alarm(restart(15));
+}
+
+#[test]
+fn a_group_with_a_steady_delay_is_behind_if_it_slows_down_and_not_if_the_traffic_grows() {
+    let delayed = || {
+        let mut watch = Watch::start(orders(&[1, 2]));
+        read_at(&mut watch, 10, 25, 25);
+        watch
+    };
+    let mut slowed = delayed();
+    read_at(&mut slowed, 25, 25, 1);
+    assert!(assert_stopped(slowed).0.contains("no longer keeps up"));
+    let mut busier = delayed();
+    read_at(&mut busier, 4, 250, 25);
+    read_at(&mut busier, 25, 250, 250);
+    assert_no_alarm(busier);
+}
+
+#[test]
+fn a_job_that_was_running_at_the_start_may_pause_as_it_has_before() {
+    let pause = |rounds| {
+        let mut watch = Watch::start(orders(&[1, 2]));
+        for _ in 0..4 {
+            write(&mut watch, 2, true);
+            set_empty(&mut watch, true);
+            write(&mut watch, 5, false);
+            set_empty(&mut watch, false);
+        }
+        write(&mut watch, 2, true);
+        set_empty(&mut watch, true);
+        write(&mut watch, rounds, false);
+        watch
+    };
+    assert_no_alarm(pause(5));
+    assert_eq!(
+        assert_stopped(pause(15)).2,
+        Recommendation::RestartConsumers
+    );
+}
+
+#[test]
+fn the_suggested_exclusion_cannot_run_a_command() {
+    let mut cluster = orders(&[1, 2]);
+    cluster.commit("a;reboot", 300);
+    let mut watch = Watch::start(cluster);
+    watch.rounds(8);
+    watch.cluster.group("a;reboot").listed.is_empty = true;
+    watch.rounds(12);
+    let (_, cause, _) = assert_stopped(watch);
+    assert!(cause.contains("--may-stop 'group:a;reboot'"), "{cause}");
+}
+
 fn set_empty(watch: &mut Watch, is_empty: bool) {
     watch.cluster.group("billing").listed.is_empty = is_empty;
 }

@@ -91,6 +91,19 @@ fn a_change_of_settings_is_the_likely_cause_and_makes_a_short_history_enough() {
 }
 
 #[test]
+fn a_tighter_limit_on_timestamps_is_a_likely_cause() {
+    let mut cluster = orders(&[1, 2]);
+    cluster.config().timestamp_before_max_ms = Some(i64::MAX);
+    let mut watch = Watch::start(cluster);
+    write(&mut watch, 4, true);
+    watch.cluster.config().timestamp_before_max_ms = Some(0);
+    watch.rounds(10);
+    let (_, cause, fix) = assert_stopped(watch);
+    assert!(cause.contains("message.timestamp.before.max.ms"), "{cause}");
+    assert_eq!(fix, Recommendation::RestoreTopicSettings);
+}
+
+#[test]
 fn a_topic_that_is_written_now_and_then_raises_no_alarm() {
     // Each pair is a pause and a burst, in rounds.
     let patterns: [&[(usize, usize)]; 5] = [
