@@ -1,7 +1,7 @@
 //! Lets the brokers create the topics that an application expects to exist.
 //!
-//! In production, a topic for dead letters was created long ago. In a test it is missing, and libraries such as
-//! franz-go and kafka-go do not ask a broker to create it. Their failed sends would then look like a bug.
+//! In production, a topic for dead letters was created long ago. In a test it is missing, and a library such as
+//! franz-go does not ask a broker to create it. Its failed sends would then look like a bug.
 //!
 //! A client may also look a topic up in order to create it with settings of its own. So only a second lookup
 //! of the same topic gets `allow_auto_topic_creation`.

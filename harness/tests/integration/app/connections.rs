@@ -82,3 +82,22 @@ announcer.flush()
     let found = verdict(&mut test_app(&sandbox, &app, &options), 0);
     assert!(found["acked"].as_u64() > Some(0), "{found}");
 }
+
+#[test]
+#[ignore = "requires confluent-kafka"]
+fn a_topic_that_no_broker_is_asked_for_stops_the_run_unless_it_is_declared() {
+    let sandbox = Sandbox::new();
+    let subscribe = r#"consumer.subscribe(["input"])"#;
+    // This is what kafka-go does before a write.
+    let look_up = r#"if "dead" not in consumer.list_topics().topics:
+    print("write: [3] Unknown Topic Or Partition", flush=True)
+"#;
+    let app = edited_example(&sandbox, subscribe, &format!("{look_up}{subscribe}"));
+    let options = format!("{SMALL} {NO_FAULTS}");
+    let output = test_app(&sandbox, &app, &options).output().unwrap();
+    let message = printed(&output);
+    assert_eq!(output.status.code(), Some(3), "{message}");
+    assert!(message.contains("dead-letter-topics"), "{message}");
+    let options = format!("{options} --set dead-letter-topics=dead");
+    verdict(&mut test_app(&sandbox, &app, &options), 0);
+}

@@ -45,6 +45,9 @@ pub(super) fn create_all(
         create_or_adopt(effective, admin, topic, brokers)
     });
     effective.further_inputs = further.collect::<Result<_>>()?;
+    if !is_shared {
+        create_declared(effective, admin, brokers)?;
+    }
     let input = create_or_adopt(effective, admin, effective.topic(), brokers)?;
     for (option, value, actual) in [
         (
@@ -63,6 +66,21 @@ pub(super) fn create_all(
                 "{option} conflicts with the existing topic {}, which has {actual}; remove the option",
                 input.name
             )));
+        }
+    }
+    Ok(())
+}
+
+/// Creates the topics that the user has named for an application's retries and dead letters, unless they exist.
+fn create_declared(effective: &Effective<'_>, admin: &mut Admin<'_>, brokers: usize) -> Result<()> {
+    for name in effective.options.declared().topics() {
+        admin.select_topic(name);
+        if admin.partitions()?.is_empty() {
+            let topic = NewTopic {
+                name: name.clone(),
+                ..effective.topic()
+            };
+            create(effective, admin, &topic, brokers)?;
         }
     }
     Ok(())

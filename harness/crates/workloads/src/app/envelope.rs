@@ -27,7 +27,8 @@ fn find_all(json: &Json, value: &dyn Fn(i64) -> Vec<u8>) -> BTreeSet<i64> {
         has_id
             && (json.as_str().is_some_and(|text| text.as_bytes() == value)
                 || json.is_object()
-                    && serde_json::from_slice::<Json>(&value).is_ok_and(|parsed| parsed == *json))
+                    && serde_json::from_slice::<Json>(&value)
+                        .is_ok_and(|input| has_fields(json, &input)))
     };
     let text = json.to_string();
     let mut numbers = text
@@ -51,6 +52,16 @@ fn find_all(json: &Json, value: &dyn Fn(i64) -> Vec<u8>) -> BTreeSet<i64> {
     }
 }
 
+/// Returns whether `json` has all fields of `input`. It may have more, such as the error.
+fn has_fields(json: &Json, input: &Json) -> bool {
+    let fields = input.as_object();
+    fields.is_some_and(|fields| {
+        fields
+            .iter()
+            .all(|(name, value)| json.get(name) == Some(value))
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -64,6 +75,7 @@ mod tests {
                 Some(7),
             ),
             (r#"{"raw":"{\"order\": 7, \"quantity\": 2}"}"#, Some(7)),
+            (r#"{"error":"503","order":7,"quantity":2}"#, Some(7)),
             (r#"{"attempt":3,"order":7}"#, None),
         ] {
             assert_eq!(find_input(text, &value), id, "{text}");

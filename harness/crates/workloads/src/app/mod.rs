@@ -117,8 +117,8 @@ impl Subject for App {
         self.records.line_ids(line)
     }
 
-    fn diverted_ids(&self, record: &Record) -> Vec<i64> {
-        self.records.diverted_ids(record)
+    fn diverted_ids(&self, record: &Record, is_known: bool) -> Vec<i64> {
+        self.records.diverted_ids(record, is_known)
     }
 
     fn requires_ids(&self) -> bool {

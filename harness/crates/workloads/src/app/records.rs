@@ -178,8 +178,10 @@ impl Records {
         Vec::from_iter(id)
     }
 
-    /// A dead letter has the headers of its input, or its value, which may be wrapped.
-    pub(super) fn diverted_ids(&self, record: &Record) -> Vec<i64> {
+    /// A dead letter has the headers of its input, or its value, which may be wrapped. A record that only names
+    /// an input can be a line of a log, from which nobody could replay it. It counts only in a topic that
+    /// `is_known` to take inputs or outputs.
+    pub(super) fn diverted_ids(&self, record: &Record, is_known: bool) -> Vec<i64> {
         let by_header = self.ids_at(&OutputId::Header(ID_HEADER.to_owned()), record);
         if !by_header.is_empty() || self.form.is_search {
             return by_header;
@@ -187,10 +189,15 @@ impl Records {
         let decoded = self.decode(record);
         let value = String::from_utf8_lossy(decoded.value.as_deref().unwrap_or_default());
         let input = |id| self.readable_value(id).unwrap_or_default();
+        let is_quoted = |id: &i64| value.contains(&*String::from_utf8_lossy(&input(*id)));
         let by_value = (self.settings.template.id_in(&value))
-            .or_else(|| uuid::id_in(&value))
+            .or_else(|| uuid::id_in(&value).filter(|id| is_known || is_quoted(id)))
             .or_else(|| envelope::find_input(&value, &input));
-        by_value.map_or_else(|| self.ids_at(&self.output_id, record), |id| vec![id])
+        match by_value {
+            Some(id) => vec![id],
+            None if is_known => self.ids_at(&self.output_id, record),
+            None => Vec::new(),
+        }
     }
 
     /// Returns what is known about the records at the end of the run.
@@ -272,8 +279,29 @@ mod tests {
     fn a_uuid_is_found_in_an_output_and_in_a_line_without_a_search() {
         let records = records(&[], RecordForm::default());
         assert_eq!(records.output_ids(&process(&records, 17)), [17]);
-        assert_eq!(records.diverted_ids(&process(&records, 17)), [17]);
+        assert_eq!(records.diverted_ids(&process(&records, 17), true), [17]);
         assert_eq!(records.line_ids(&format!("3|{}", uuid::of(17))), [17]);
+    }
+
+    #[test]
+    fn a_record_in_an_unknown_topic_stands_for_an_input_only_if_it_has_its_value() {
+        let records = records(&[], RecordForm::default());
+        assert!(
+            records
+                .diverted_ids(&process(&records, 17), false)
+                .is_empty()
+        );
+        let input = String::from_utf8(records.readable_value(17).unwrap()).unwrap();
+        for text in [
+            format!("failed: {input}"),
+            json!({"raw": input}).to_string(),
+        ] {
+            let record = Record {
+                value: Some(text.into()),
+                ..Record::default()
+            };
+            assert_eq!(records.diverted_ids(&record, false), [17]);
+        }
     }
 
     #[test]

@@ -17,6 +17,7 @@ use plimsoll_proxy::Position;
 use plimsoll_proxy::request_log::RequestEvent;
 
 use super::batches::Batches;
+use super::missing_topic::MissingTopic;
 use super::output::OutputReader;
 use super::pacing;
 use super::topic::Topic;
@@ -58,6 +59,7 @@ pub(super) struct Observed {
     pub third_party_topics: BTreeSet<String>,
     /// Whether the cluster has not recovered within the settle limit.
     pub is_unsettled: bool,
+    pub missing_topic: MissingTopic,
     /// For how long a subject that did not drain had made no progress in a stable group.
     pub stuck_for: Duration,
     /// When the committed offsets were last seen to change, in nanoseconds since the start of the run.

@@ -17,6 +17,7 @@ mod final_read;
 mod followers;
 mod group_observer;
 mod input;
+mod missing_topic;
 mod other_topics;
 mod output;
 mod pacing;

@@ -11,12 +11,12 @@ use plimsoll_checkers::history::pipeline::{
 use plimsoll_kafka_client::messages::{Request, Response};
 use tokio::time::{Instant, sleep};
 
-use super::PipelineContext;
 use super::group_observer::list_groups;
 use super::pacing::{IDS_PER_ENTRY, SLOW_INTERVAL};
 use super::topic::Topic;
 use super::topic_reader::read_topic;
 use super::visibility::PartitionLog;
+use super::{PipelineContext, Record};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// If a cluster starts with more topics than this, it is assumed to have other users, and even its
@@ -36,6 +36,24 @@ pub struct Declared {
     pub dead_letter_topics: BTreeSet<String>,
     /// What the input may have besides plain records.
     pub irregularities: BTreeSet<Irregularity>,
+}
+
+impl Declared {
+    /// Iterates over the topics for retries and dead letters.
+    pub fn topics(&self) -> impl Iterator<Item = &String> {
+        self.retry_topics.union(&self.dead_letter_topics)
+    }
+}
+
+/// Returns the inputs that a `record` in another `topic` stands for.
+pub(super) fn ids(cx: &PipelineContext, topic: &str, record: &Record) -> Vec<i64> {
+    let is_usual = |runs: &ControlRuns| {
+        runs.side_topics.contains_key(topic) || runs.other_outputs.contains_key(topic)
+    };
+    let is_known = cx.is_control_run()
+        || cx.control_runs().is_none_or(is_usual)
+        || cx.config.declared.topics().any(|name| name == topic);
+    cx.subject.diverted_ids(record, is_known)
 }
 
 /// Excludes the topics that have records before the application starts. They belong to someone else.
@@ -76,7 +94,7 @@ pub(super) async fn read(cx: &PipelineContext) -> Result<OtherTopics> {
             )
         })?;
         let unconsumed = unconsumed_role(cx, &topic, &consumed);
-        let logs = read_topic(cx, &topic, &|record| cx.subject.diverted_ids(record)).await;
+        let logs = read_topic(cx, &topic, &|record| ids(cx, &topic.name, record)).await;
         for log in &logs {
             if let Some(error) = &log.summary.error {
                 bail!("cannot read {}: {error}", log.summary.key);
@@ -256,9 +274,7 @@ fn is_other_topic(cx: &PipelineContext, name: &str) -> bool {
     if is_input_or_output || cx.observed.borrow().third_party_topics.contains(name) {
         return false;
     }
-    let declared = &cx.config.declared;
-    let is_declared =
-        declared.retry_topics.contains(name) || declared.dead_letter_topics.contains(name);
+    let is_declared = cx.config.declared.topics().any(|topic| topic == name);
     let is_internal = name.starts_with('_') || is_streams_topic(name);
     is_declared || !is_internal
 }

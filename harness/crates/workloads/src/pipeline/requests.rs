@@ -7,7 +7,7 @@ use plimsoll_kafka_client::messages::records::LogEntry;
 use plimsoll_proxy::request_log::{Records, RequestPart, Stage};
 
 use super::pacing::POLL_INTERVAL;
-use super::{PipelineContext, Record};
+use super::{PipelineContext, Record, other_topics};
 
 pub(super) fn spawn(cx: &PipelineContext) {
     if cx.requests.is_some() {
@@ -25,6 +25,10 @@ pub(super) fn record(cx: &PipelineContext) {
                 note_timeouts(cx, part);
                 identify_records(cx, part);
                 note_attempt(cx, part);
+                cx.observed
+                    .borrow_mut()
+                    .missing_topic
+                    .observe_request(&part.request);
             }
         }
         cx.observed.borrow_mut().writes.observe(&event);
@@ -84,7 +88,7 @@ pub(super) fn input_ids(cx: &PipelineContext, topic: &str, batches: &Bytes) -> O
         if cx.config.is_named_output(topic) {
             cx.subject.output_ids(record)
         } else {
-            cx.subject.diverted_ids(record)
+            other_topics::ids(cx, topic, record)
         }
     };
     let entries = read_entries(batches, i64::MIN).ok()?.entries;

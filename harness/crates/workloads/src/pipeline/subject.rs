@@ -105,8 +105,9 @@ pub trait Subject: 'static {
         Vec::from_iter(line.trim().parse().ok())
     }
 
-    /// Returns the ids of the inputs that a record of another topic stands for.
-    fn diverted_ids(&self, record: &Record) -> Vec<i64> {
+    /// Returns the ids of the inputs that a record of another topic stands for. That topic `is_known` unless
+    /// only faults lead to it, and the user has not named it.
+    fn diverted_ids(&self, record: &Record, _is_known: bool) -> Vec<i64> {
         self.output_ids(record)
     }
 

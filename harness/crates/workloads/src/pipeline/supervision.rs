@@ -20,6 +20,7 @@ const REPORT_INTERVAL: Duration = Duration::from_millis(25);
 pub(super) fn spawn(cx: &PipelineContext) {
     cx.repeat(REPORT_INTERVAL, async |cx| report(cx).await);
     cx.repeat(SLOW_INTERVAL, async |cx| record_logs(cx));
+    super::missing_topic::spawn(cx);
     let mut incarnations = BTreeMap::new();
     cx.repeat(POLL_INTERVAL, async move |cx| {
         evict_gone_members(cx, &mut incarnations).await
@@ -69,8 +70,8 @@ fn is_complaint(line: &str) -> bool {
 /// Records a few of the lines that each instance has logged since the last call.
 pub(super) fn record_logs(cx: &PipelineContext) {
     for instance in cx.instances.iter() {
-        let logs = &mut cx.observed.borrow_mut().logs;
-        let position = logs.entry(instance.name().to_owned()).or_default();
+        let observed = &mut *cx.observed.borrow_mut();
+        let position = observed.logs.entry(instance.name().to_owned()).or_default();
         // The log of a container is only saved at the end, and then covers the whole run.
         let Some(LogNews { errors, lines }) = instance.log_news(&mut position.bytes) else {
             continue;
@@ -81,6 +82,9 @@ pub(super) fn record_logs(cx: &PipelineContext) {
         }
         position.complaints +=
             errors.len() + lines.iter().filter(|line| is_complaint(line)).count();
+        for line in errors.iter().chain(&lines) {
+            observed.missing_topic.observe_line(line);
+        }
         let log = InstanceLog {
             instance: instance.name().to_owned(),
             since_ns,
