@@ -39,6 +39,26 @@ fn a_secret_that_the_application_sends_to_the_brokers_is_hidden() {
 }
 
 #[test]
+#[ignore = "nightly: requires confluent-kafka"]
+fn nightly_a_secret_in_the_outputs_stays_in_no_file_of_an_audit_that_passes() {
+    let sandbox = Sandbox::new();
+    let app = edited_example(
+        &sandbox,
+        "on_delivery=",
+        "headers={'token': sys.argv[3]}, on_delivery=",
+    );
+    let app = format!(r#"{app} --token "$API_TOKEN""#);
+    let mut command = sandbox.command("audit --incident shutdown --app");
+    let output = command
+        .arg(app)
+        .env("API_TOKEN", "tok-9f8e7d6c")
+        .output()
+        .unwrap();
+    assert_exit_code(&output, 0);
+    assert_nowhere("9f8e7d6c", sandbox.path(), output);
+}
+
+#[test]
 #[ignore = "requires confluent-kafka"]
 fn a_line_break_in_a_group_id_forges_no_line() {
     let sandbox = Sandbox::new();
