@@ -69,12 +69,16 @@ impl LogWorkload {
         result: Reply,
         cx: &mut Cx,
     ) {
+        let has_response = result.is_ok();
         let (kind, offset, error) = match outcome::base_offset(result) {
             Ok(offset) => (OpType::Ok, Some(offset), None),
             Err(error) => (record::kind_of(error.outcome), None, Some(error.message)),
         };
         let line = self.barrier_line(op, kind, offset, error, cx);
         cx.record(line);
+        if has_response && kind == OpType::Fail {
+            self.limit_refused_barriers(cx);
+        }
         let Some(offset) = offset else {
             return retry_later(client, cx);
         };

@@ -5,14 +5,15 @@
 
 use plimsoll_checkers::history::Observation;
 use plimsoll_checkers::history::events::ReplicaUnread;
-use plimsoll_engine::session::{ClientId, NodeIndex, Phase};
+use plimsoll_engine::session::{ClientId, NodeIndex, Phase, TimerKind};
 
 use super::{Cx, LogWorkload, MS};
 
 /// How long the reads of a follower must fail before it is left out.
 const UNREADABLE_NS: u64 = 5_000 * MS;
 
-/// How long a cluster may take to settle after Ctrl-C, and then to acknowledge the barriers.
+/// How long a cluster may take to settle after Ctrl-C, and then to acknowledge the barriers if it
+/// has not recovered or refuses them.
 const STOPPED_SETTLE_LIMIT_MS: u64 = 5_000;
 
 impl LogWorkload {
@@ -69,6 +70,15 @@ impl LogWorkload {
             self.send_barrier(partition, cx);
         }
         true
+    }
+
+    /// A broker that refuses a barrier is not merely slow, so it gets no more than the settle limit.
+    pub(super) fn limit_refused_barriers(&mut self, cx: &mut Cx) {
+        let deadline_ns = cx.now_ns + cx.settings.settle_limit_ms * MS;
+        if self.is_external && deadline_ns < self.final_phases.deadline_ns {
+            self.final_phases.deadline_ns = deadline_ns;
+            cx.timers.set(TimerKind::Phase, deadline_ns);
+        }
     }
 
     /// Records the replicas of `partition` that are not among those to be `read`.

@@ -116,7 +116,9 @@ impl LogWorkload {
 
     /// Gives the final read more time, because no fixed limit suits every log and machine.
     pub(super) fn extend_deadline(&mut self, cx: &mut Cx) {
-        let extension_ns = if self.is_external && cx.phase() == Phase::FinalRead {
+        // A cluster that has recovered acknowledges the barriers, however busy it or this machine is.
+        let expects_progress = cx.phase() == Phase::FinalRead || self.has_recovered_externally(cx);
+        let extension_ns = if self.is_external && expects_progress {
             PROGRESS_LIMIT_NS
         } else {
             PROGRESS_LIMIT_NS.min(cx.settings.settle_limit_ms * MS)

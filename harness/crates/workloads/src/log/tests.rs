@@ -44,6 +44,10 @@ struct FakeCluster {
     follower_error: Option<i16>,
     /// How long the client library takes to close, in milliseconds. Sends take 1 ms.
     close_ms: u64,
+    /// How long the response to a barrier takes, in milliseconds.
+    barrier_ms: u64,
+    /// The error code of every barrier.
+    barrier_error: Option<i16>,
 }
 
 impl FakeCluster {
@@ -62,6 +66,8 @@ impl FakeCluster {
             preferred_replica: None,
             follower_error: None,
             close_ms: 5,
+            barrier_ms: 1,
+            barrier_error: None,
         }
     }
 
@@ -124,6 +130,11 @@ impl FakeCluster {
                 {
                     return Ok(Response::Produced { code, offset: -1 });
                 }
+                if let Some(code) = self.barrier_error
+                    && send.value < 0
+                {
+                    return Ok(Response::Produced { code, offset: -1 });
+                }
                 let log = self.logs.entry(send.partition).or_default();
                 log.push(send.value);
                 Response::Produced {
@@ -169,6 +180,14 @@ impl FakeCluster {
             }
             other => panic!("unexpected request: {other:?}"),
         })
+    }
+
+    fn response_ms(&self, request: &Request) -> u64 {
+        match request {
+            Request::Fetch(_) if self.slow_reads.is_some() => 50,
+            Request::Produce(send) if send.value < 0 => self.barrier_ms,
+            _ => 1,
+        }
     }
 
     fn log_end(&self, partition: i32) -> i64 {
@@ -334,8 +353,7 @@ fn drive_until(
                     ..
                 } => {
                     let request: &Request = request.downcast_ref().unwrap();
-                    let is_slow = fake.slow_reads.is_some() && matches!(request, Request::Fetch(_));
-                    let at = now + if is_slow { 50 * MS } else { MS };
+                    let at = now + fake.response_ms(request) * MS;
                     let result = fake.respond_at(node, request);
                     put(&mut queue, at, Event::reply(client, result));
                 }
@@ -775,6 +793,34 @@ fn an_existing_cluster_is_read_from_its_leaders_if_followers_cannot_be() {
         let nodes = Vec::from_iter(finals.filter_map(|op| op.node.as_deref()));
         assert_eq!(nodes, ["n1"; 2]);
     }
+}
+
+#[test]
+fn an_existing_cluster_gets_time_for_slow_barriers_but_not_for_refused_ones() {
+    const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
+    let run = |mut fake: FakeCluster| {
+        let mut session = session_with(config(0, false), |workload| {
+            workload.on_external_cluster(false)
+        });
+        let mut ops = Vec::new();
+        drive(&mut session, &mut fake, &mut ops);
+        ops
+    };
+    let settle_limit_ms = settings().settle_limit_ms;
+    let slow = run(FakeCluster {
+        barrier_ms: 3 * settle_limit_ms,
+        ..FakeCluster::healthy()
+    });
+    let mut reads = slow.iter().flat_map(|op| &op.reads);
+    assert!(reads.any(|(_, read)| read.is_final));
+
+    let refused = run(FakeCluster {
+        barrier_error: Some(TOPIC_AUTHORIZATION_FAILED),
+        ..FakeCluster::healthy()
+    });
+    let first_barrier = refused.iter().find(|op| op.f == "barrier").unwrap();
+    let waited_ms = (refused.last().unwrap().time - first_barrier.time) / MS;
+    assert!(waited_ms < 2 * settle_limit_ms, "{waited_ms}");
 }
 
 #[test]

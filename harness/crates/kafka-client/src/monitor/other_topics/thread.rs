@@ -140,16 +140,23 @@ impl TopicMonitor {
     fn poll_brokers(&mut self) -> BTreeMap<i32, Poll> {
         let mut tasks = JoinSet::new();
         for (node, broker) in self.cluster.directory.brokers().into_iter().enumerate() {
+            let unopened = || Connection::new(Arc::new(self.cluster.context()), node);
             let known = self.connections.remove(&broker.id);
-            let mut connection =
-                known.unwrap_or_else(|| Connection::new(Arc::new(self.cluster.context()), node));
+            let (mut connection, spare) = (known.unwrap_or_else(unopened), unopened());
             let plan = self.tracker.plan(broker.id);
             let is_doubtful = self.tracker.is_ending() && self.tracker.is_down(broker.id);
             let task = async move {
                 if is_doubtful && !responds_quickly(&mut connection).await {
                     return (broker.id, None, connection);
                 }
-                (broker.id, poll(&mut connection, &plan).await, connection)
+                let result = tokio::select! {
+                    result = poll(&mut connection, &plan) => result,
+                    () = stops_responding(spare) => {
+                        connection.close();
+                        None
+                    }
+                };
+                (broker.id, result, connection)
             };
             tasks.spawn_on(task, self.runtime.handle());
         }
@@ -186,6 +193,16 @@ async fn responds_quickly(connection: &mut Connection) -> bool {
         connection.close();
     }
     responds
+}
+
+/// Returns once the broker of a slow poll does not respond to a new connection either. This tells a
+/// frozen broker from one that is busy with a large response, long before that request times out.
+async fn stops_responding(mut spare: Connection) {
+    tokio::time::sleep(SHORT_TIMEOUT).await;
+    if spare.api_versions(REMOTE_TIMEOUT).await.is_ok() {
+        spare.close();
+        std::future::pending().await
+    }
 }
 
 impl Broker for Connection {
