@@ -3,9 +3,10 @@
 //! The send is retried until it is acknowledged, so duplicates are expected. The checker compares
 //! replicas up to the barrier.
 
+use plimsoll_checkers::history::error_code::REQUEST_TIMED_OUT;
 use plimsoll_checkers::history::{Op, OpType, SendMop};
 use plimsoll_engine::session::ClientId;
-use plimsoll_kafka_client::messages::{Produce, RecordFormat, Request, outcome};
+use plimsoll_kafka_client::messages::{Produce, RecordFormat, Request, Response, outcome};
 
 use super::final_phases::{PendingOp, retry_later};
 use super::{Cx, LogWorkload, Reply, record};
@@ -69,14 +70,17 @@ impl LogWorkload {
         result: Reply,
         cx: &mut Cx,
     ) {
-        let has_response = result.is_ok();
+        let is_refused = matches!(
+            result,
+            Ok(Response::Produced { code, .. }) if code != 0 && code != REQUEST_TIMED_OUT
+        );
         let (kind, offset, error) = match outcome::base_offset(result) {
             Ok(offset) => (OpType::Ok, Some(offset), None),
             Err(error) => (record::kind_of(error.outcome), None, Some(error.message)),
         };
         let line = self.barrier_line(op, kind, offset, error, cx);
         cx.record(line);
-        if has_response && kind == OpType::Fail {
+        if is_refused {
             self.limit_refused_barriers(cx);
         }
         let Some(offset) = offset else {
