@@ -82,6 +82,7 @@ impl Cluster {
             replica_lag_max_messages: None,
             seed: 1,
             version: resolved.version.clone(),
+            topology: Default::default(),
         };
         let system = resolved.instantiate(&layout, &settings, dir.to_path_buf());
         Ok(Cluster {

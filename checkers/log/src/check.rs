@@ -1,8 +1,7 @@
 //! The entry points of the log checker.
 
 use plimsoll_checkers_core::coverage::{
-    NotTested, Reason, faults_incomplete, harness_failure, missing_features, recorded_reason,
-    stopped,
+    NotTested, Reason, harness_failure, missing_features, recorded_reason, stopped,
 };
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::Unchecked;
@@ -10,6 +9,7 @@ use plimsoll_checkers_core::history::{History, Process};
 use plimsoll_checkers_core::timeline::Timeline;
 use plimsoll_checkers_core::verdict::ModelVerdict;
 
+use crate::anomalies::failed_restart::unfinished_faults;
 use crate::anomalies::{CHECKS, FindingSink, TRANSACTION_CHECKS, changing_topics};
 use crate::causes::{ComponentEvidence, LossEvidence};
 use crate::check_result::Findings;
@@ -124,7 +124,7 @@ fn not_tested(facts: &Facts<'_>, measures: &Measures) -> Vec<NotTested> {
         missing_features(facts.history)
             .map(|explanation| Reason::MissingFeatures { explanation }.into()),
     );
-    not_tested.extend(faults_incomplete(facts.history));
+    not_tested.extend(unfinished_faults(facts));
     if let Some(reason) = recorded_reason(facts.history, |event: Unchecked| event.reason) {
         not_tested.push(Reason::quoted(reason).into());
         return not_tested;

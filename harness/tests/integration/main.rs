@@ -53,6 +53,7 @@ mod sites;
 mod summaries;
 mod third_party_brokers;
 mod timers;
+mod topologies;
 mod track_record;
 mod txn;
 mod up;

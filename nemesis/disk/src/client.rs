@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 
 use crate::protocol::{Request, Response};
-use crate::{DiskConfig, DiskError, DiskFault, FlippedBit, PowerLoss};
+use crate::{DiskConfig, DiskError, DiskFault, FlippedBit, PowerLoss, Truncation};
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -116,9 +116,9 @@ impl Disk {
 
     /// Flips one random bit, durably and visibly to running readers, and reads it back.
     ///
-    /// The file is a non-empty one whose path relative to the root matches one of the glob
-    /// `patterns`, in which `*` also matches `/`. An empty list matches every file. Returns `None`
-    /// if there is no such file.
+    /// The file is one whose path relative to the root matches one of the glob `patterns`, in which
+    /// `*` also matches `/`. An empty list matches every file. The zeros at the end of a file are
+    /// spared, because they are usually preallocated space. Returns `None` if no such file has data.
     ///
     /// # Errors
     /// If a pattern is invalid, or the mount does not show the flipped bit.
@@ -129,6 +129,27 @@ impl Disk {
     ) -> Result<Option<FlippedBit>, DiskError> {
         let patterns = patterns.to_vec();
         self.call(&Request::FlipBit { patterns, seed })
+    }
+
+    /// Durably cuts a file at a random byte of its data. The file is chosen as in [`Self::flip_bit`].
+    ///
+    /// # Errors
+    /// If a pattern is invalid, or the mount cannot be probed.
+    pub fn truncate(
+        &self,
+        patterns: &[String],
+        seed: u64,
+    ) -> Result<Option<Truncation>, DiskError> {
+        let patterns = patterns.to_vec();
+        self.call(&Request::Truncate { patterns, seed })
+    }
+
+    /// Returns whether the root has a file or directory with this name.
+    ///
+    /// # Errors
+    /// If the server does not respond.
+    pub fn contains(&self, name: &str) -> Result<bool, DiskError> {
+        self.call(&Request::Contains(name.to_owned()))
     }
 
     fn call<T: DeserializeOwned>(&self, request: &Request) -> Result<T, DiskError> {

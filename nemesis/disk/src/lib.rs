@@ -23,5 +23,5 @@ mod server;
 pub use client::Disk;
 pub use erase::erase;
 pub use error::DiskError;
-pub use protocol::{DiskConfig, DiskFault, FlippedBit, PowerLoss};
+pub use protocol::{DiskConfig, DiskFault, FlippedBit, PowerLoss, Truncation};
 pub use server::{check_support, serve};

@@ -16,6 +16,9 @@ pub struct DiskConfig {
     pub memory_limit_bytes: u64,
     /// The seed for torn writes.
     pub seed: u64,
+    /// Whether the files stand for the objects of a remote store. Opening one is then a request, which
+    /// an I/O error fails and a slow disk delays.
+    pub is_remote: bool,
 }
 
 impl Default for DiskConfig {
@@ -25,6 +28,7 @@ impl Default for DiskConfig {
             torn_writes: false,
             memory_limit_bytes: 256 << 20,
             seed: 0,
+            is_remote: false,
         }
     }
 }
@@ -62,6 +66,17 @@ pub struct FlippedBit {
     pub bit: u8,
 }
 
+/// A file that has lost its end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Truncation {
+    /// The file, relative to the root of the file system.
+    pub path: PathBuf,
+    /// The size that it has now, in bytes.
+    pub size: u64,
+    /// The number of bytes that it lost, without any zeros at its end.
+    pub bytes_lost: u64,
+}
+
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
     Mount { dir: PathBuf, config: DiskConfig },
@@ -71,6 +86,8 @@ pub(crate) enum Request {
     Inject(DiskFault),
     Heal(DiskFault),
     FlipBit { patterns: Vec<String>, seed: u64 },
+    Truncate { patterns: Vec<String>, seed: u64 },
+    Contains(String),
 }
 
 #[derive(Debug, Serialize, Deserialize)]

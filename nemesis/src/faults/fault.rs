@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::file_class::FileClass;
 use super::impairment::ImpairmentFault;
 use super::kill::{Kill, KillMode};
 use super::operation::Operation;
@@ -11,7 +12,7 @@ use super::plane::Plane;
 use super::request::RequestFault;
 use super::spec::{Effect, FaultGroup, FaultSpec};
 use super::table::FaultKind;
-use super::target_selector::TargetSelector;
+use super::target_selector::{TargetRole, TargetSelector};
 
 /// A fault and the rule for selecting its targets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,6 +43,10 @@ pub struct CustomFault {
     /// The target nodes.
     #[serde(rename = "aim")]
     pub selector: TargetSelector,
+    /// The class of the file to damage, if the fault damages one. With `None`, the salt chooses among
+    /// the classes that the node has, and 0 chooses its records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file: Option<FileClass>,
 }
 
 impl Fault {
@@ -60,7 +65,11 @@ impl Fault {
                 Self::Request(RequestFault::random(action, selector).into())
             }
             _ if kind.is_in(FaultGroup::Network) || kind.is_operation() => return None,
-            _ => Self::Custom(CustomFault { kind, selector }),
+            _ => Self::Custom(CustomFault {
+                kind,
+                selector,
+                file: None,
+            }),
         })
     }
 
@@ -88,6 +97,15 @@ impl Fault {
             Self::Kill(kill) if kill.mode == KillMode::Term => {
                 FaultSpec::new("shutdown", Effect::Shutdown)
             }
+            // No node is affected, so the effect is not that on a node's disk.
+            Self::Custom(fault) if fault.selector.role == TargetRole::Tier => {
+                let spec = FaultSpec::new(fault.kind.name(), Effect::Other);
+                spec.with_past_tense(match fault.kind {
+                    FaultKind::SlowDisk => "was slow",
+                    FaultKind::DiskFull => "was full",
+                    _ => "was out of service",
+                })
+            }
             _ => self.kind().spec(),
         }
     }
@@ -109,6 +127,14 @@ impl Fault {
             || kind.affects_requests()
             || kind.affects_dependency()
             || kind.is_operation()
+    }
+
+    /// Returns the class of the file to damage, if one was named.
+    pub fn file(&self) -> Option<FileClass> {
+        match self {
+            Self::Custom(fault) => fault.file,
+            _ => None,
+        }
     }
 
     /// Returns the affected traffic of a partition or impairment.

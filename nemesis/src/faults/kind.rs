@@ -95,6 +95,16 @@ impl FaultKind {
         self.is_in(FaultGroup::Storage)
     }
 
+    /// Returns whether the fault damages one file of a node.
+    pub fn damages_file(self) -> bool {
+        matches!(self, Self::BitFlip | Self::Truncate)
+    }
+
+    /// Returns whether the fault can hit the remote tier.
+    pub fn suits_tier(self) -> bool {
+        matches!(self, Self::IoError | Self::DiskFull | Self::SlowDisk)
+    }
+
     /// Returns whether a node can lose acknowledged records. `synced` means that it syncs each
     /// batch before acknowledging it.
     pub fn loses_records(self, synced: bool) -> bool {

@@ -2,6 +2,7 @@
 
 mod clock;
 mod fault;
+mod file_class;
 mod grudge;
 pub mod impairment;
 mod kill;
@@ -24,6 +25,7 @@ mod view;
 
 pub use clock::ClockChange;
 pub use fault::{CustomFault, Fault};
+pub use file_class::FileClass;
 pub use grudge::{Grudge, GrudgeShape, NodePair};
 pub use impairment::{Impairment, ImpairmentFault};
 pub use kill::{Kill, KillMode};

@@ -9,7 +9,23 @@ use super::target_selector::{TargetRole, TargetSelector};
 impl OperationKind {
     /// Returns whether the operation acts on one node that the user selects.
     pub fn has_target(self) -> bool {
-        matches!(self, Self::Upgrade | Self::Decommission | Self::ReplaceDisk)
+        matches!(
+            self,
+            Self::Upgrade
+                | Self::Decommission
+                | Self::ReplaceDisk
+                | Self::MoveReplicas
+                | Self::RemoveController
+                | Self::ReplaceController
+        )
+    }
+
+    /// Returns whether the operation requires a dynamic quorum (KIP-853).
+    pub fn changes_voters(self) -> bool {
+        matches!(
+            self,
+            Self::AddController | Self::RemoveController | Self::ReplaceController
+        )
     }
 }
 

@@ -82,8 +82,13 @@ table! {
         DiskFull = storage("disk-full", Effect::Disk).with_restart();
         /// Each write takes 10 ms longer, and each sync 100 ms.
         SlowDisk = storage("slow-disk", Effect::Disk);
-        /// Flips one bit in a file of records.
+        /// Flips one bit in a file.
         BitFlip = storage("bit-flip", Effect::Disk).with_restart().with_data_loss(DataLoss::Any);
+        /// Cuts off the end of a file.
+        Truncate = storage("truncate", Effect::Disk)
+            .with_needs(&[Need::Real, Need::Fuse])
+            .with_restart()
+            .with_data_loss(DataLoss::Any);
 
         /// The wall and monotonic clocks run 10% fast or slow.
         ClockDrift = clock("clock-drift");
@@ -169,6 +174,16 @@ table! {
             .with_data_loss(DataLoss::Any);
         /// Elects any live replica for each partition without a leader, even one that is out of sync (KIP-460).
         ForceElection = operation("force-election", Effect::Other).with_needs(&[]);
+        /// Moves each replica of the topic on a broker to its next log directory (KIP-113).
+        MoveReplicas = operation("move-replicas", Effect::Other).with_past_tense("had its replicas moved between disks");
+        /// Starts a new controller, and makes it a voter (KIP-853).
+        AddController = operation("add-controller", Effect::Other).with_past_tense("was added");
+        /// Removes a voter, and shuts it down unless it is also a broker (KIP-853).
+        RemoveController = operation("remove-controller", Effect::Other).with_past_tense("was removed from the quorum");
+        /// Restarts a voter on newly formatted disks, and replaces its old entry in the quorum (KIP-853).
+        ReplaceController = operation("replace-controller", Effect::Shutdown)
+            .with_past_tense("got a new disk")
+            .with_data_loss(DataLoss::Any);
     }
 }
 

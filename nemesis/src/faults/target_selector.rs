@@ -34,6 +34,8 @@ pub enum TargetRole {
     Rack,
     /// All nodes of the rack with this name.
     NamedRack(String),
+    /// The remote tier that all brokers share (KIP-405).
+    Tier,
     /// The node or client instance with this name.
     Node(String),
 }
@@ -41,6 +43,9 @@ pub enum TargetRole {
 impl TargetRole {
     /// The rack name that stands for the rack of a partition's leader.
     pub const LEADER_RACK: &str = "leader";
+
+    /// The name of the remote tier among the targets of faults.
+    pub const TIER: &str = "tier";
 
     /// Returns whether the role selects a rack.
     pub fn is_rack(&self) -> bool {
@@ -101,6 +106,7 @@ impl TargetSelector {
                 Ok(vec![found])
             }
             TargetRole::All => Ok(view.nodes.clone()),
+            TargetRole::Tier => Ok(vec![TargetRole::TIER.to_owned()]),
             TargetRole::Broker => pick(&view.brokers, self.salt).map(|node| vec![node.clone()]),
             TargetRole::Coordinator => match &view.coordinator {
                 Some(node) => Ok(vec![node.clone()]),
@@ -137,6 +143,16 @@ impl TargetSelector {
         }
     }
 
+    /// Returns the names of the partitions, starting with the one that the selector aims at. A fault of one
+    /// disk hits the disk that has the first of them that the node stores.
+    pub fn partitions(&self, view: &ClusterView) -> Vec<String> {
+        let candidates = self.candidates(view);
+        let aimed = pick(&candidates, self.salt).ok().map(|(key, ..)| *key);
+        let aimed = self.partition.as_ref().or(aimed);
+        let others = view.partitions.keys().filter(|key| Some(*key) != aimed);
+        aimed.into_iter().chain(others).cloned().collect()
+    }
+
     fn followers(&self, view: &ClusterView) -> Result<Vec<String>, String> {
         let (leader, replicas) = self.partition(view)?;
         let followers: Vec<_> = replicas
@@ -150,15 +166,19 @@ impl TargetSelector {
     }
 
     fn partition(&self, view: &ClusterView) -> Result<(String, Vec<String>), String> {
-        let with_leader: Vec<_> = view
-            .partitions
+        let candidates = self.candidates(view);
+        let picked = pick(&candidates, self.salt);
+        let (_, leader, replicas) = picked.map_err(|_| "no partition has a leader".to_owned())?;
+        Ok(((*leader).clone(), replicas.to_vec()))
+    }
+
+    /// Returns the name, the leader and the replicas of each partition that the salt can choose.
+    fn candidates<'v>(&self, view: &'v ClusterView) -> Vec<(&'v String, &'v String, &'v [String])> {
+        view.partitions
             .iter()
             .filter(|(key, _)| self.partition.as_ref().is_none_or(|wanted| wanted == *key))
-            .filter_map(|(_, p)| p.leader.clone().map(|leader| (leader, p.replicas.clone())))
-            .collect();
-        pick(&with_leader, self.salt)
-            .cloned()
-            .map_err(|_| "no partition has a leader".to_owned())
+            .filter_map(|(key, it)| Some((key, it.leader.as_ref()?, it.replicas.as_slice())))
+            .collect()
     }
 }
 
@@ -182,6 +202,7 @@ impl fmt::Display for TargetRole {
             TargetRole::Coordinator => f.write_str("coordinator"),
             TargetRole::App => f.write_str("app"),
             TargetRole::Rack => f.write_str("rack"),
+            TargetRole::Tier => f.write_str(TargetRole::TIER),
             TargetRole::NamedRack(name) => write!(f, "rack:{name}"),
             TargetRole::Node(name) => f.write_str(name),
         }

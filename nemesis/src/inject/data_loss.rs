@@ -29,8 +29,10 @@ pub(super) fn cut_power(names: &[String], targets: &Targets) -> Result<(), Injec
 }
 
 /// Applies `mode` to the data of the fault's targets, which must have exited, and adds the evidence.
+/// `partitions` select the disk of a wipe.
 pub(super) fn apply(
     mode: KillMode,
+    partitions: &[String],
     fault: &mut VerifiedFault,
     targets: &mut Targets,
 ) -> Result<(), InjectError> {
@@ -41,7 +43,7 @@ pub(super) fn apply(
         let (destroyed, loss) = match mode {
             KillMode::Kill | KillMode::Term => return Ok(()),
             KillMode::Power => (discard_unsynced(target.as_ref()), DataLoss::Unsynced),
-            KillMode::Wipe => (target.erase(Erase::Records), DataLoss::Any),
+            KillMode::Wipe => (target.erase(Erase::Records(partitions)), DataLoss::Any),
             KillMode::Recreate => (target.erase(Erase::Container), DataLoss::Volatile),
         };
         let destroyed =

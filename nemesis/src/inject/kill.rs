@@ -2,6 +2,7 @@
 //! A power loss, a wipe or a recreation also destroys data while the node is down.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::time::{Duration, Instant};
 
 use super::data_loss;
@@ -134,7 +135,8 @@ impl Nemesis for KillNemesis {
             proof: "all processes exited".to_owned(),
             ..VerifiedFault::default()
         };
-        data_loss::apply(kill.mode, &mut verified, targets)?;
+        let partitions = kill.selector.partitions(view);
+        data_loss::apply(kill.mode, &partitions, &mut verified, targets)?;
         Ok(Injection::Installed(verified))
     }
 
@@ -152,8 +154,22 @@ impl Nemesis for KillNemesis {
     }
 }
 
+/// Kills a node and starts it again, so that it reads its disk anew.
+pub(super) fn crash_and_restart(target: &mut dyn Target) -> io::Result<()> {
+    // Another fault or the supervisor restarts a node that is down. A pause must last until its heal.
+    if target.pids().is_empty() || is_paused(target) {
+        return Ok(());
+    }
+    target.expect_down();
+    target.signal(libc::SIGKILL)?;
+    if !target.wait_for_exit(REAP_KILLED_MAX)? {
+        return Err(io::Error::other("it is still running after SIGKILL"));
+    }
+    target.restart()
+}
+
 /// Returns whether the node has a stopped process.
-pub(super) fn is_paused(target: &dyn Target) -> bool {
+fn is_paused(target: &dyn Target) -> bool {
     let stopped = |pid| task_states(pid).is_ok_and(|states| states.contains(&'T'));
     target.pids().into_iter().any(stopped)
 }

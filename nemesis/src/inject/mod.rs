@@ -6,6 +6,7 @@
 mod backend;
 mod clock;
 mod composite;
+mod damage;
 mod data_loss;
 mod disk;
 mod error;
@@ -30,6 +31,7 @@ mod topology;
 pub use backend::PartitionBackend;
 pub(crate) use clock::ClockNemesis;
 pub use composite::CompositeNemesis;
+pub(crate) use damage::DamageNemesis;
 pub(crate) use disk::DiskNemesis;
 pub use error::InjectError;
 pub use fabric::usable_fabric;
@@ -44,7 +46,7 @@ pub use per_node::{FaultResult, NodeFault, PerNode, TargetNode};
 pub use process_tree::process_tree;
 pub(crate) use rescale::RescaleNemesis;
 pub use site_latency::SiteLatency;
-pub use target::{DataDestroyed, Erase, Storage, Target, Targets};
+pub use target::{DataDestroyed, Erase, Storage, Target, Targets, disks_with_replica};
 
 /// Returns the built-in nemeses that need no isolated network.
 pub fn process_nemeses() -> Vec<Box<dyn Nemesis>> {
@@ -52,6 +54,7 @@ pub fn process_nemeses() -> Vec<Box<dyn Nemesis>> {
         Box::<KillNemesis>::default(),
         Box::<PauseNemesis>::default(),
         Box::<DiskNemesis>::default(),
+        Box::<DamageNemesis>::default(),
         Box::<ClockNemesis>::default(),
         Box::<RescaleNemesis>::default(),
     ]

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::error::InjectError;
 use super::target::Targets;
-use crate::faults::{ClusterView, ErrorCode, Fault, FaultKind, NodePair};
+use crate::faults::{ClusterView, ErrorCode, Fault, FaultKind, FileClass, NodePair};
 use crate::schedule::PlannedFault;
 use crate::switch::PacketCounts;
 
@@ -68,6 +68,10 @@ pub struct VerifiedFault {
     pub first_api: Option<String>,
     /// The bytes that each node lost, if the fault destroys data and they were measured.
     pub bytes_lost: BTreeMap<String, u64>,
+    /// The class of the files that it damaged, if it damages one on each node.
+    pub file: Option<FileClass>,
+    /// Whether it has started its targets, as an operation may.
+    pub has_started_targets: bool,
 }
 
 impl VerifiedFault {

@@ -12,7 +12,7 @@ use nix::unistd::Pid;
 
 use crate::clock::Clock;
 use crate::disk::Disk;
-use crate::faults::DataLoss;
+use crate::faults::{DataLoss, FileClass};
 use crate::lab::Netns;
 
 /// The fault-injecting file systems that hold a node's data.
@@ -20,17 +20,52 @@ use crate::lab::Netns;
 pub struct Storage {
     /// One file system per data directory.
     pub disks: Vec<Arc<Disk>>,
-    /// Globs for the files that hold records, relative to a data directory. Empty means all files.
-    pub record_files: Vec<String>,
+    /// Globs for each class of file, relative to a data directory. An empty list means all files.
+    pub files: BTreeMap<FileClass, Vec<String>>,
+}
+
+impl Storage {
+    /// Returns the disks that a fault of one disk hits. See [`disks_with_replica`].
+    ///
+    /// # Errors
+    /// Fails if a file system does not respond.
+    pub fn disks_with_replica(&self, partitions: &[String]) -> io::Result<Vec<Arc<Disk>>> {
+        let contains = |disk: &Arc<Disk>, name: &str| disk.contains(name).map_err(io::Error::other);
+        disks_with_replica(&self.disks, partitions, contains)
+    }
+}
+
+/// Returns the one of a node's `disks` that `contains` the directory of the first of `partitions` that is on
+/// any. If the node has none of them, all its disks count as one.
+///
+/// # Errors
+/// Fails if `contains` does.
+pub fn disks_with_replica<D: Clone>(
+    disks: &[D],
+    partitions: &[String],
+    contains: impl Fn(&D, &str) -> io::Result<bool>,
+) -> io::Result<Vec<D>> {
+    if disks.len() == 1 {
+        return Ok(disks.to_vec());
+    }
+    for partition in partitions {
+        for disk in disks {
+            if contains(disk, partition)? {
+                return Ok(vec![disk.clone()]);
+            }
+        }
+    }
+    Ok(disks.to_vec())
 }
 
 /// The data that [`Target::erase`] removes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Erase {
-    /// The stored records. Cluster metadata counts as being on a separate disk.
-    Records,
-    /// The whole data directory, which is then formatted again.
-    Disk,
+pub enum Erase<'a> {
+    /// The stored records on [the disk with](disks_with_replica) one of these partitions. Cluster
+    /// metadata counts as being on a separate disk.
+    Records(&'a [String]),
+    /// All of that disk, which is then formatted again. Without partitions, it is every disk.
+    Disk(&'a [String]),
     /// The node's container, with everything that is not on a named volume or a bind mount.
     Container,
 }
@@ -60,6 +95,10 @@ pub trait Target: Send {
     ///
     /// The IDs of a container belong to the Docker host, so use [`Target::signal`] to send signals.
     fn pids(&self) -> Vec<i32>;
+    /// Returns whether a fault can act on the target now.
+    fn is_running(&self) -> bool {
+        !self.pids().is_empty()
+    }
     /// Returns the node's IP address.
     fn addr(&self) -> Ipv4Addr;
     /// Returns the node's network namespace, if it has one that this process can enter.
@@ -123,7 +162,7 @@ pub trait Target: Send {
     ///
     /// # Errors
     /// Fails if the data cannot be removed, or the target has none.
-    fn erase(&mut self, _scope: Erase) -> io::Result<DataDestroyed> {
+    fn erase(&mut self, _scope: Erase<'_>) -> io::Result<DataDestroyed> {
         Err(io::ErrorKind::Unsupported.into())
     }
     /// Declares that a fault has hit the node's storage. From now on, an exit is a result of the
@@ -152,7 +191,7 @@ pub type Targets = BTreeMap<String, Box<dyn Target>>;
 
 /// Returns those of `names` that have a running process.
 pub(super) fn running(names: &[String], targets: &Targets) -> Vec<String> {
-    let is_running = |name: &&String| targets.get(*name).is_some_and(|t| !t.pids().is_empty());
+    let is_running = |name: &&String| targets.get(*name).is_some_and(|t| t.is_running());
     names.iter().filter(is_running).cloned().collect()
 }
 

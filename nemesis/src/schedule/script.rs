@@ -276,6 +276,8 @@ pub enum Condition {
     /// No partition lacks a leader or a full ISR. Unlike [`Self::IsrFull`], it holds for a system that
     /// reports no partitions.
     Replicated,
+    /// The leader has deleted its copy of a segment that the remote tier has (KIP-405).
+    Offloaded,
     /// The faults with a duration have ended, and the instances have since been working undisturbed.
     Working {
         /// For how long, in milliseconds.
@@ -351,6 +353,7 @@ impl Condition {
             | Self::OperationsDone
             | Self::Recovered { .. }
             | Self::Replicated
+            | Self::Offloaded
             | Self::Working { .. }
             | Self::Takeover { .. }
             | Self::Application(_)
@@ -377,6 +380,7 @@ impl fmt::Display for Condition {
             Self::OperationsDone => write!(f, "the operations to finish"),
             Self::Recovered { .. } => write!(f, "the recovery from the last fault"),
             Self::Replicated => write!(f, "every partition to be replicated"),
+            Self::Offloaded => write!(f, "records to move to the remote tier"),
             Self::Working { .. } => write!(f, "the instances to work undisturbed"),
             Self::Takeover { .. } => write!(f, "the partitions to change owners"),
             Self::Application(state) => f.write_str(match state {

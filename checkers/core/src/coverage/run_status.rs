@@ -36,6 +36,11 @@ pub fn faults_incomplete(history: &History) -> Option<NotTested> {
     if let Some(exit) = history.ops().iter().find_map(failed_restart) {
         return Some(describe_failed_restart(&exit).into());
     }
+    steps_incomplete(history)
+}
+
+/// Like [`faults_incomplete`], for a run in which a failed restart is a result and not an obstacle.
+pub fn steps_incomplete(history: &History) -> Option<NotTested> {
     if let Some(error) = recorded_reason(history, |event: ProducerFailed| event.error) {
         return Some(Reason::ProducerFailed { error }.into());
     }

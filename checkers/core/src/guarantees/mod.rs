@@ -132,6 +132,7 @@ impl Guarantees {
         match scope {
             Scope::Lost => return Some(permitted::AFTER_A_LOSS),
             Scope::Expected => return Some(permitted::EXPECTED),
+            Scope::Damaged => return Some(permitted::DAMAGED),
             Scope::Expired => return Some(permitted::EXPIRED),
             _ => {}
         }

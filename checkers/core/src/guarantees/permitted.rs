@@ -26,6 +26,8 @@ pub enum Scope {
     Truncation,
     /// The producer had written nothing for so long that the partition may have forgotten it.
     Expired,
+    /// A fault had damaged a file of the node.
+    Damaged,
     /// The consumer subscribes to topics, so a rebalance could explain the finding.
     Subscribed,
     /// The finding is normal Kafka behavior and is always permitted.
@@ -147,6 +149,9 @@ pub(super) const AFTER_A_LOSS: &str =
 
 /// The reason for permitting [`Scope::Expired`].
 pub(super) const EXPIRED: &str = "the producer had written nothing for producer.id.expiration.ms, or retention had deleted its records, so the broker may have forgotten its sequence numbers";
+
+/// The reason for permitting [`Scope::Damaged`].
+pub(super) const DAMAGED: &str = "a node may refuse to start with a damaged file";
 
 /// The reason for permitting [`Scope::Expected`].
 pub(super) const EXPECTED: &str = "producers share a log, transactions do not isolate writes from each other, and a fetch response can end at any record";

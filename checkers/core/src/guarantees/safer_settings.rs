@@ -140,7 +140,7 @@ impl Guarantees {
         scope: Scope,
         cause: CauseKind,
     ) -> Option<SaferSettings> {
-        if matches!(scope, Scope::Expected | Scope::Expired) {
+        if matches!(scope, Scope::Expected | Scope::Expired | Scope::Damaged) {
             return None;
         }
         let is_due_to_retry =

@@ -52,6 +52,18 @@ pub enum FaultAction {
     CorruptRecords,
     /// It makes a disk slow, and none of its operations fails.
     DelayDisk,
+    /// It changes a file other than those of the records, such as an index.
+    CorruptFile,
+    /// It makes the remote tier fail or slow.
+    DisturbTier,
+    /// It moves replicas between the disks of a broker.
+    MoveReplicas,
+    /// It adds a voter to the controller quorum.
+    AddVoter,
+    /// It removes a voter from the controller quorum.
+    RemoveVoter,
+    /// It replaces a voter with one that has the same id and an empty disk.
+    ReplaceVoter,
 }
 
 /// The effect of a fault on its target nodes.

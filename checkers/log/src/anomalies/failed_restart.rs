@@ -1,10 +1,15 @@
 //! `failed-restart`: a node exited every time that it was restarted after a storage fault.
 //!
-//! Refusing to serve damaged data is safe, so this is an availability finding. Like `not-recovered`,
-//! it makes the verdict unknown and never invalid.
+//! Refusing to serve damaged data is safe, so this is an availability finding and never makes the verdict
+//! invalid. It is a permitted outage if a fault had damaged one of the node's files. After any other storage
+//! fault the node should have started, and the verdict is unknown.
 
-use plimsoll_checkers_core::coverage::{describe_failed_restart, failed_restart};
+use plimsoll_checkers_core::coverage::{
+    NotTested, describe_failed_restart, failed_restart, faults_incomplete, steps_incomplete,
+};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::guarantees::Scope;
+use plimsoll_checkers_core::history::FaultAction::{CorruptFile, CorruptRecords};
 
 use super::{AnomalyCheck, Detector};
 use crate::anomalies::FindingSink;
@@ -22,9 +27,15 @@ fn find(facts: &Facts<'_>, sink: &mut FindingSink) {
             continue;
         };
         let description = describe_failed_restart(&exit).to_string();
+        let is_damaged = is_damaged(facts, &exit.node, op.time);
         sink.add(
             true,
             Finding {
+                scope: if is_damaged {
+                    Scope::Damaged
+                } else {
+                    Scope::Any
+                },
                 key: exit.node,
                 ops: vec![op.index],
                 time_ns: op.time,
@@ -33,4 +44,24 @@ fn find(facts: &Facts<'_>, sink: &mut FindingSink) {
             },
         );
     }
+}
+
+/// Explains why the planned faults were not completed. A node that refuses its damaged files ends a run
+/// early, which is no obstacle unless a required step was left out.
+pub(crate) fn unfinished_faults(facts: &Facts<'_>) -> Option<NotTested> {
+    let is_outage = facts
+        .nemesis
+        .iter()
+        .all(|op| failed_restart(op).is_none_or(|exit| is_damaged(facts, &exit.node, op.time)));
+    if is_outage {
+        steps_incomplete(facts.history)?;
+    }
+    faults_incomplete(facts.history)
+}
+
+fn is_damaged(facts: &Facts<'_>, node: &str, time_ns: u64) -> bool {
+    facts.timeline.faults.during(0, time_ns).any(|fault| {
+        fault.has_target(node)
+            && matches!(fault.description.action, Some(CorruptFile | CorruptRecords))
+    })
 }

@@ -9,7 +9,7 @@ pub mod client_crash;
 mod cycles;
 mod divergent_replicas;
 mod duplicate;
-mod failed_restart;
+pub(crate) mod failed_restart;
 mod hw_regression;
 mod inconsistent_offsets;
 mod int_nonmonotonic_poll;

@@ -110,6 +110,10 @@ impl ComponentEvidence {
         if finding.scope == Scope::Expected {
             return Unknown.because("This is normal Kafka behavior, so no component is at fault.");
         }
+        if finding.scope == Scope::Damaged {
+            return Unknown
+                .because("A fault damaged the node's files, so no component is at fault.");
+        }
         if finding.anomaly == Anomaly::ClientCrash {
             return Client.because(client_crash::EVIDENCE);
         }

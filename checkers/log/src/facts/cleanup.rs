@@ -6,9 +6,9 @@
 //! - it is below the log start offset, and old enough or far enough from the end for retention, or
 //! - the topic is compacted, and a later record has the same key.
 //!
-//! Any retention limit counts that was in force while the record was stored. Where possible, its age is
-//! taken at the first read that showed the log start beyond it. On an existing cluster, or if the settings
-//! permit reusing an offset, its age at the final read counts instead.
+//! Any retention limit counts that was in force while the record was stored. Where possible, its age and its
+//! distance from the end are taken at the first read that showed the log start beyond it. On an existing
+//! cluster, or if the settings permit reusing an offset, those at the final read count instead.
 //!
 //! Source: Kafka's design documentation, "Log Compaction".
 
@@ -21,7 +21,7 @@ use plimsoll_checkers_core::history::{Cleanup, History, Op, Outcome, record_key}
 use plimsoll_checkers_core::timeline::Topics;
 
 use super::Partition;
-use super::cleanup_bounds::{CleanupBounds, LogStartAdvance};
+use super::cleanup_bounds::{CleanupBounds, LogEnds, LogStartAdvance};
 use super::records::{Absence, Read, Send, widen};
 
 /// Brokers measure age by the wall clock, histories by a monotonic one.
@@ -251,6 +251,7 @@ impl Partition<'_> {
             .filter(|(read, log_start)| !read.is_final && *log_start > 0)
             .collect();
         reads.sort_by_key(|(read, _)| read.completion);
+        let log_ends = LogEnds::new(&self.sends);
         let mut advances = Vec::new();
         let mut highest = 0;
         for (read, log_start) in reads {
@@ -259,6 +260,7 @@ impl Partition<'_> {
                 advances.push(LogStartAdvance {
                     log_start,
                     seen: read.completion,
+                    last_offset: log_ends.last_offset_at(read.completion),
                     old_before: old_before(ops, policies, ops[read.completion as usize].time),
                 });
             }

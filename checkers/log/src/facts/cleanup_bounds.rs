@@ -36,6 +36,35 @@ pub(super) struct LogStartAdvance {
     pub seen: u32,
     /// Sends invoked before this history position were then old enough for `retention.ms`.
     pub old_before: usize,
+    /// The highest offset that any replica can have had by then. `None` if no later send bounds it.
+    pub last_offset: Option<i64>,
+}
+
+/// Bounds the length of a partition's log at each point of the history.
+pub(super) struct LogEnds {
+    /// The position of each invocation in order, with the lowest offset acknowledged to it or a later one.
+    sends: Vec<(u32, Option<i64>)>,
+}
+
+impl LogEnds {
+    pub fn new(sends: &[Send]) -> Self {
+        let mut sends = Vec::from_iter(sends.iter().map(|send| (send.invoke, send.acked_offset())));
+        sends.sort_unstable();
+        let mut lowest = None;
+        for (_, offset) in sends.iter_mut().rev() {
+            lowest = lowest.into_iter().chain(*offset).min();
+            *offset = lowest;
+        }
+        Self { sends }
+    }
+
+    /// Returns the highest offset that a replica can have had at a `position` of the history.
+    pub fn last_offset_at(&self, position: u32) -> Option<i64> {
+        let earlier = self.sends.partition_point(|(invoke, _)| *invoke < position);
+        let (_, next_offset) = self.sends.get(earlier)?;
+        // A deposed leader's log can have been longer than the one that went on, but by no more than was sent.
+        Some((*next_offset)?.max(earlier as i64))
+    }
 }
 
 impl CleanupBounds {
@@ -52,21 +81,20 @@ impl CleanupBounds {
 
     /// Returns whether retention may have deleted this record.
     pub(super) fn is_expired(&self, offset: i64, send: &Send) -> bool {
-        let following = self.last_offset.abs_diff(offset);
+        let deletion = self.deletion(offset, send);
+        let old_before = deletion.map_or(self.old_before, |advance| advance.old_before);
+        let last_offset = deletion.and_then(|advance| advance.last_offset);
+        let following = last_offset.unwrap_or(self.last_offset).abs_diff(offset);
         let kept = self.policy.retention_records;
-        let is_due =
-            self.was_old_when_deleted(offset, send) || kept.is_some_and(|kept| following >= kept);
-        offset < self.log_start && is_due
+        let is_old = (send.invoke as usize) < old_before;
+        offset < self.log_start && (is_old || kept.is_some_and(|kept| following >= kept))
     }
 
-    fn was_old_when_deleted(&self, offset: i64, send: &Send) -> bool {
+    /// Returns the first read before the final ones that showed this record to be gone.
+    fn deletion(&self, offset: i64, send: &Send) -> Option<&LogStartAdvance> {
         let first = (self.advances).partition_point(|advance| advance.log_start <= offset);
-        let old_before = match self.advances.get(first) {
-            // An advance that was seen before the send belongs to an earlier topic with the same
-            // name, and is ignored.
-            Some(advance) if advance.seen > send.invoke => advance.old_before,
-            _ => self.old_before,
-        };
-        (send.invoke as usize) < old_before
+        let advance = self.advances.get(first)?;
+        // An advance that was seen before the send belongs to an earlier topic with the same name.
+        (advance.seen > send.invoke).then_some(advance)
     }
 }

@@ -165,6 +165,24 @@ fn a_record_that_is_deleted_early_is_lost_even_if_it_is_old_by_the_final_read() 
 }
 
 #[test]
+fn a_record_that_is_deleted_early_is_lost_even_if_enough_follow_it_by_the_final_read() {
+    let write = |log: Log, offsets: std::ops::Range<i64>| {
+        offsets.fold(log, |log, offset| log.ack("send", (offset, 10 + offset)))
+    };
+    let see_deletion = |log: Log| log.poll(&json!({"from": 1, "log_start": 1}), &[(1, 11)]);
+    let finish = |log: Log| {
+        let barrier = (9, BARRIER.1);
+        let kept = Vec::from_iter((1..9).map(|offset| (offset, 10 + offset)).chain([barrier]));
+        let info = json!({"from": 1, "log_start": 1, "replica": 0, "final": true});
+        log.ack("barrier", barrier).poll(&info, &kept).check()
+    };
+    let log = || Log::new(&json!({"retention_records": 6}));
+    assert_eq!(lost(&finish(write(see_deletion(log()), 4..9))), [10]);
+    let in_time = finish(write(see_deletion(write(log(), 4..7)), 7..9));
+    assert_eq!(in_time.valid(), Validity::Valid, "{in_time:#?}");
+}
+
+#[test]
 fn an_overwritten_record_is_reported_after_its_offset_was_cleaned() {
     for (log, start) in [(Log::expiring as fn() -> Log, 2), (Log::compacted, 0)] {
         let overwritten = || log().ack("send", (1, 20));

@@ -41,6 +41,8 @@ pub struct ClusterInfo {
     pub title: String,
     /// Whether Apache Kafka's jar was found in a container.
     pub has_kafka_jar: bool,
+    /// Whether the run's topic has a remote tier that the harness has set up.
+    pub(crate) has_remote_tier: bool,
     /// The kind of network, as displayed in reports.
     pub network: &'static str,
     /// The system that the nodes run.
@@ -93,6 +95,7 @@ impl ClusterInfo {
         Self {
             title: String::new(),
             has_kafka_jar: false,
+            has_remote_tier: false,
             network,
             system,
             layout,
@@ -154,6 +157,8 @@ impl ClusterInfo {
         let description = &self.system.description;
         let focus = if self.host_proxy.is_some() {
             Focus::AllTopics
+        } else if self.has_remote_tier {
+            Focus::TieredTopic
         } else if is_steady {
             Focus::SteadyTopic
         } else {

@@ -49,6 +49,7 @@ mod site_latency;
 mod system;
 #[cfg(test)]
 mod tests;
+mod topology;
 
 pub use cluster::{BoundWorkload, Cluster, Execution, OpenRequest, Opened};
 pub use compose::{

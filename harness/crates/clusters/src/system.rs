@@ -8,7 +8,7 @@ use std::sync::Arc;
 use anyhow::bail;
 use plimsoll_engine::enter::own_exe;
 use plimsoll_engine::system::{Layout, System};
-use plimsoll_engine::usage::{caused_by, usage_error};
+use plimsoll_engine::usage::{caused_by, unsupported, usage_error};
 use plimsoll_systems::client_library::AdapterProgram;
 use plimsoll_systems::{
     ClusterSettings, Dependencies, Description, Kafka, MaintenanceTool, SystemChoice, TomlSystem,
@@ -58,6 +58,20 @@ fn check_metadata_mode(system: &SystemChoice, kafka: &Kafka) -> anyhow::Result<(
     }
 }
 
+/// Verifies that the Kafka distribution supports the requested disks and quorum.
+fn check_topology(options: &Options, kafka: &Kafka) -> anyhow::Result<()> {
+    let (key, first_version) = if options.log_dirs > 1 && !kafka.has_log_dirs() {
+        (Key::LogDirs, "3.7")
+    } else if options.dynamic_quorum && !kafka.has_dynamic_quorum() {
+        (Key::DynamicQuorum, "3.9")
+    } else {
+        return Ok(());
+    };
+    let version = &kafka.version;
+    let message = format!("{key} requires Kafka {first_version} or later, and this is {version}");
+    Err(caused_by([key.name()], unsupported(message)))
+}
+
 impl ResolvedSystem {
     /// Loads the system's description and locates or downloads its dependencies. Call this before
     /// entering a lab, which has no external network.
@@ -101,7 +115,14 @@ impl ResolvedSystem {
                 options.system.kafka_version(),
             )?;
             check_metadata_mode(&options.system, &kafka)?;
+            check_topology(options, &kafka)?;
             values.extend(kafka.values());
+            if options.tiered_storage {
+                let plugin = kafka.tier_plugin();
+                let plugin =
+                    plugin.map_err(|error| caused_by([Key::TieredStorage.name()], error))?;
+                values.insert("tier_plugin".to_owned(), plugin);
+            }
             // The jars of the user's own build would need a new archive after each change.
             if description.uses("class_archive")
                 && options.kafka_home.is_none()

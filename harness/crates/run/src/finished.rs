@@ -40,6 +40,8 @@ pub struct FinishedRun {
     pub examples: Vec<ExampleFinding>,
     /// The run directory.
     pub dir: PathBuf,
+    /// The time 0 of its history, in RFC 3339 format and to the second.
+    pub started_utc: String,
     /// The first sentence of the report. Only for display.
     pub headline: String,
     /// The cause that the report gives. Only for display.
@@ -138,6 +140,7 @@ impl FinishedRun {
             verdict: serde_json::from_str(&report.json())?,
             examples: report.verdict().explain(history, timeline),
             dir: run.record.dir.path().to_owned(),
+            started_utc: run.record.started_utc.clone(),
             headline: report.headline(),
             cause: report.cause(),
             narrative: report.narrative(),

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use plimsoll_clusters::{ProjectTopic, VolatileData};
 use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_report::ChangedTimers;
+use plimsoll_systems::Topology;
 use serde::{Deserialize, Serialize};
 
 use crate::context::Run;
@@ -52,6 +53,9 @@ pub struct ClusterFacts {
     pub elr: bool,
     /// Whether ZooKeeper stores the cluster's metadata.
     pub uses_zookeeper: bool,
+    /// The disks, tiers and quorum that the brokers report.
+    #[serde(default)]
+    pub topology: Topology,
     /// Whether Apache Kafka's jar was found in a container.
     pub has_kafka_jar: bool,
     /// The time after which a silent broker is fenced, in milliseconds.
@@ -104,6 +108,7 @@ impl ClusterFacts {
             syncs_batches: options.flush == Flush::Batch,
             elr: run.effective.elr,
             uses_zookeeper: run.effective.uses_zookeeper(),
+            topology: run.effective.topology(),
             has_kafka_jar: run.cluster.has_kafka_jar,
             session_timeout_ms: options.session_timeout.ms,
             request_timeout_ms: behavior.is_like_java.then_some(behavior.read_timeout_ms),

@@ -81,7 +81,7 @@ impl ClientLogs {
     }
 }
 
-fn printable(line: &str) -> String {
+pub(crate) fn printable(line: &str) -> String {
     first_words(&redact(line), LINE_CHARS_MAX)
 }
 

@@ -12,6 +12,7 @@ use plimsoll_spec::options::Overrides;
 use plimsoll_spec::scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
+use super::broker_log::{BrokerLine, BrokerLogs};
 use super::client_log::{ClientLogs, LogLine};
 use super::plan::{read_steps, write_steps};
 use super::signature::Signature;
@@ -43,6 +44,9 @@ pub struct Evidence {
     pub cited_logs: BTreeMap<Signature, Vec<LogLine>>,
     /// By signature, the end of the output of the process whose exit it is about.
     pub last_lines: BTreeMap<Signature, String>,
+    /// By signature, what the brokers logged near its violation.
+    #[serde(default)]
+    pub broker_logs: BTreeMap<Signature, Vec<BrokerLine>>,
     /// The targets of a replay that the run itself tested.
     pub tested: Vec<Replay>,
 }
@@ -77,6 +81,15 @@ impl Evidence {
             }
         }
         evidence
+    }
+
+    /// Adds the lines near the example of each of the `signatures`.
+    pub(crate) fn add_broker_logs(&mut self, signatures: &[Signature], logs: &BrokerLogs) {
+        for signature in signatures {
+            let example = self.examples.get(signature);
+            let time_ns = example.map(|example| example.violation.time_ns);
+            self.broker_logs.insert(*signature, logs.around(time_ns));
+        }
     }
 
     fn add_example(&mut self, signature: &Signature, example: &ExampleFinding, logs: &ClientLogs) {

@@ -76,6 +76,7 @@ extern crate plimsoll_console;
 
 mod accept;
 mod batch;
+mod broker_log;
 mod budget;
 mod capacity;
 mod client_log;

@@ -16,6 +16,7 @@ use plimsoll_spec::options::{Key, Overrides, Setting};
 use plimsoll_workloads::PipelineKind;
 use serde::Deserialize;
 
+use super::broker_log::BrokerLogs;
 use super::budget::BudgetEnd;
 use super::combination::RequestFaults;
 use super::evidence::Evidence;
@@ -192,11 +193,20 @@ fn add_results(
                 .insert(*signature, locate(&example.violation, scenario));
         }
     }
+    let logs = BrokerLogs::read(&run.dir, &run.started_utc);
     if !record.signatures.is_empty() {
-        record.evidence = Some(Evidence {
+        let mut evidence = Evidence {
             tested: already_tested(&options),
             ..Evidence::new(run, verdict, &positions)
-        });
+        };
+        if let Some(logs) = &logs {
+            evidence.add_broker_logs(&record.signatures, logs);
+        }
+        record.evidence = Some(evidence);
+    } else if let Some(logs) = logs
+        && record.is_conclusive()
+    {
+        record.usual_lines = logs.kinds();
     }
 }
 

@@ -10,6 +10,7 @@ use plimsoll_run::simulated::SimulatedRun;
 use plimsoll_run::{InjectedFaults, Situation};
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::broker_log::LineKind;
 use super::combination::RequestFaults;
 use super::evidence::{Evidence, Known};
 use super::losses::LossSummary;
@@ -118,6 +119,9 @@ pub struct SoakRun {
     pub is_repetition: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub evidence: Option<Evidence>,
+    /// The kinds of line that the brokers of a healthy run logged. Only the new ones are stored.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub usual_lines: BTreeSet<LineKind>,
     /// Where in the scenario the first violation of each signature occurred.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub violation_steps: BTreeMap<Signature, ViolationSteps>,

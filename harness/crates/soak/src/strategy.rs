@@ -10,6 +10,7 @@ use plimsoll_report::document::Status;
 use plimsoll_report::render::paint;
 
 use super::batch::Batches;
+use super::broker_log::{STORED_LINES_MAX, keep_unusual};
 use super::budget::BudgetEnd;
 use super::capacity::Lane;
 use super::conclusion::Phase;
@@ -283,6 +284,13 @@ impl<'a> SoakStrategy<'a> {
             record.injected.descriptions.clear();
             if !self.ledger.search_state.extends_corpus(record) {
                 record.plan = None;
+            }
+        }
+        let usual = &findings.usual_lines;
+        record.usual_lines.retain(|kind| !usual.contains(kind));
+        if let Some(evidence) = &mut record.evidence {
+            for lines in evidence.broker_logs.values_mut() {
+                keep_unusual(lines, usual, STORED_LINES_MAX);
             }
         }
     }

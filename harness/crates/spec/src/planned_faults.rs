@@ -46,13 +46,17 @@ impl PlannedFaults {
         self.any(|other| other == kind)
     }
 
-    /// Returns the nodes to start, without addresses. Each broker that a scenario adds has a spare.
+    /// Returns the nodes to start, without addresses. Each node that a scenario adds has a spare.
     pub fn layout(&self, options: &Options) -> Layout {
-        let add = FaultKind::Operation(OperationKind::AddBroker);
-        let added = self.0.iter().filter(|(kind, _)| *kind == add);
-        let spares = u16::try_from(added.take(50).count()).unwrap_or(0);
+        let count = |operation: OperationKind| {
+            let planned = self.0.iter();
+            let added = planned.filter(|(kind, _)| *kind == FaultKind::Operation(operation));
+            u16::try_from(added.take(50).count()).unwrap_or(0)
+        };
+        let spares = count(OperationKind::AddBroker);
         Layout::new(options.nodes + spares, options.controllers)
             .with_spares(spares)
+            .with_spare_controllers(count(OperationKind::AddController))
             .in_sites(options.sites.as_ref())
     }
 }

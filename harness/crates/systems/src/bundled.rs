@@ -107,7 +107,7 @@ pub(crate) const BUILTIN: SystemProperties = SystemProperties {
 };
 
 pub(crate) const KAFKA: SystemProperties = SystemProperties {
-    own_options: &["elr"],
+    own_options: &["elr", "log-dirs", "tiered-storage", "dynamic-quorum"],
     kafka: Some(KafkaDefaults {
         version: DEFAULT_VERSION,
         uses_zookeeper: false,
@@ -121,6 +121,7 @@ pub(crate) const KAFKA: SystemProperties = SystemProperties {
 };
 
 pub(crate) const KAFKA_ZOOKEEPER: SystemProperties = SystemProperties {
+    own_options: &["elr"],
     kafka: Some(KafkaDefaults {
         version: DEFAULT_WITH_ZOOKEEPER,
         uses_zookeeper: true,

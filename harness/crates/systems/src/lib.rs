@@ -55,6 +55,7 @@ pub mod properties;
 mod server_tests;
 mod settings_file;
 mod toml_system;
+mod topology;
 
 pub use broker_config::BrokerConfig;
 pub use bundled::{KafkaDefaults, SystemProperties};
@@ -73,3 +74,4 @@ pub use program_source::{ProgramSource, can_start};
 
 pub use settings_file::STRIMZI_API;
 pub use toml_system::{ClusterSettings, TomlSystem, admin_token};
+pub use topology::Topology;

@@ -36,6 +36,8 @@ pub struct Artifact {
     pub name: String,
     /// The exact version.
     pub version: String,
+    /// Selects another jar than the main one, such as `test`. It comes without dependencies.
+    pub classifier: Option<&'static str>,
 }
 
 impl Artifact {
@@ -45,6 +47,7 @@ impl Artifact {
             group: group.to_owned(),
             name: name.to_owned(),
             version: version.to_owned(),
+            classifier: None,
         }
     }
 
@@ -218,9 +221,15 @@ fn pom(artifacts: &[Artifact]) -> String {
             group,
             name,
             version,
+            classifier,
         } = artifact;
+        let alone = classifier.map_or(String::new(), |classifier| {
+            format!(
+                "<classifier>{classifier}</classifier><exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>"
+            )
+        });
         format!(
-            "<dependency><groupId>{group}</groupId><artifactId>{name}</artifactId><version>{version}</version></dependency>"
+            "<dependency><groupId>{group}</groupId><artifactId>{name}</artifactId><version>{version}</version>{alone}</dependency>"
         )
     };
     let all: Vec<String> = artifacts.iter().map(dependency).collect();

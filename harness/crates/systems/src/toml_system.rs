@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::fs;
 use std::hash::{BuildHasher, RandomState};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
@@ -12,11 +12,12 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, anyhow};
 use nix::sys::signal::Signal;
 use plimsoll_engine::system::{DataDir, Layout, Node, NodeSpec, Ports, System};
+use plimsoll_nemesis::faults::TargetRole;
 
 use super::description::{
     FileTemplate, NodeSelector, Program, Roles, Template, Values, check_node_path,
 };
-use super::{Description, preparation};
+use super::{Description, Topology, preparation};
 use crate::failover_manager::{FailoverConfig, FailoverManager, ManagedServer};
 
 /// Kafka's default `broker.heartbeat.interval.ms`.
@@ -51,6 +52,8 @@ pub struct ClusterSettings {
     pub seed: u64,
     /// The system's version, or empty if unknown.
     pub version: String,
+    /// The disks, tiers and quorum.
+    pub topology: Topology,
 }
 
 /// A [`System`] defined by a description and the values of its template variables.
@@ -58,6 +61,7 @@ pub struct TomlSystem {
     description: Description,
     nodes: Vec<NodeSpec>,
     dir: PathBuf,
+    topology: Topology,
     values: Values,
     /// The variables that differ on an upgraded node.
     upgraded: Values,
@@ -79,6 +83,7 @@ impl TomlSystem {
             description,
             nodes: layout.nodes.clone(),
             dir,
+            topology: settings.topology,
             values,
             upgraded: BTreeMap::new(),
         }
@@ -158,11 +163,52 @@ impl TomlSystem {
             ("reboots".to_owned(), node.reboots.to_string()),
             ("lost_data".to_owned(), lost_data.to_owned()),
         ]);
+        values.extend(self.topology_values(node, &data));
         for (name, template) in &self.description.vars {
             let value = fill(template, &values, name)?;
             values.insert(name.clone(), value);
         }
         Ok(values)
+    }
+
+    /// Returns the variables that follow from the topology, for a node whose data directory is `data`.
+    fn topology_values(&self, node: &NodeSpec, data: &Path) -> Values {
+        let topology = self.topology;
+        let text = |path: PathBuf| path.display().to_string();
+        let flag = |is_set: bool| or_empty(is_set.then_some(true));
+        let log_dirs = Vec::from_iter(topology.log_dirs(node, data).into_iter().map(text));
+        let metadata_dir = topology.metadata_dir(node, data).map(text);
+        let is_initial = topology.is_initial_voter(node);
+        let initial = is_initial.then(|| self.initial_controllers());
+        let pairs = [
+            ("log_dirs", log_dirs.join(",")),
+            ("metadata_dir", or_empty(metadata_dir)),
+            ("tier_dir", or_empty(self.remote_tier().map(text))),
+            ("static_quorum", flag(!topology.has_dynamic_quorum)),
+            ("dynamic_quorum", flag(topology.has_dynamic_quorum)),
+            ("initial_controllers", or_empty(initial)),
+            (
+                "joins_quorum",
+                flag(topology.has_dynamic_quorum && !is_initial),
+            ),
+        ];
+        Values::from(pairs.map(|(name, value)| (name.to_owned(), value)))
+    }
+
+    /// Returns the voters that a dynamic quorum starts with, as `id@addr:port:directory,...`.
+    fn initial_controllers(&self) -> String {
+        let ports = self.description.ports;
+        let port = ports
+            .controller
+            .or(ports.replication)
+            .unwrap_or(ports.client);
+        let voter = |node: &NodeSpec| {
+            let directory = kafka_uuid(node.id.unsigned_abs().into());
+            format!("{}@{}:{directory}", node.id, node.socket(port))
+        };
+        let voters = self.nodes.iter();
+        let voters = voters.filter(|node| self.topology.is_initial_voter(node));
+        Vec::from_iter(voters.map(voter)).join(",")
     }
 
     /// Returns the commands for the role of `node`.
@@ -262,11 +308,18 @@ impl System for TomlSystem {
 
     fn data_dir(&self, node: &NodeSpec) -> Option<DataDir> {
         let description = &self.description;
-        description.uses("data").then(|| DataDir {
+        description.has_data_dir().then(|| DataDir {
             path: self.node_dir(node).join(&description.data),
+            disks: self.topology.disks(node),
             record_files: description.record_files.clone(),
+            other_files: description.other_files.clone(),
             metadata: description.metadata.clone(),
         })
+    }
+
+    fn remote_tier(&self) -> Option<PathBuf> {
+        let dir = self.dir.join(TargetRole::TIER).join(&self.description.data);
+        self.topology.has_remote_tier.then_some(dir)
     }
 
     fn stop_signal(&self) -> Signal {
@@ -312,7 +365,13 @@ impl System for TomlSystem {
         let mut values = self.values(node).ok()?;
         values.insert("topic".to_owned(), topic.to_owned());
         values.insert("partition".to_owned(), partition.to_string());
-        template.fill(&values).ok().map(PathBuf::from)
+        let data = self.node_dir(node).join(&self.description.data);
+        let on_disk = |log_dir: PathBuf| {
+            values.insert("data".to_owned(), log_dir.display().to_string());
+            template.fill(&values).ok().map(PathBuf::from)
+        };
+        let dirs = self.topology.log_dirs(node, &data).into_iter();
+        dirs.filter_map(on_disk).min_by_key(|dir| !dir.exists())
     }
 }
 
@@ -376,7 +435,7 @@ fn cluster_values(
         ("first_addr", &first_addr),
         ("nodes", &layout.nodes.len()),
         ("majority", &(layout.nodes.len() / 2 + 1)),
-        ("cluster_id", &cluster_id(settings.seed)),
+        ("cluster_id", &kafka_uuid(settings.seed)),
         ("client_port", &ports.client),
         ("replication_port", &replication),
         ("controller_port", &or_empty(ports.controller)),
@@ -405,6 +464,7 @@ fn cluster_values(
         ("jars", &""),
         ("kafka_libs", &""),
         ("class_archive", &""),
+        ("tier_plugin", &""),
         ("initial_rebalance_delay_ms", &0),
     ];
     let entry = |&(name, value): &(&str, &dyn Display)| (name.to_owned(), value.to_string());
@@ -425,8 +485,8 @@ pub fn admin_token() -> &'static str {
     })
 }
 
-/// Derives a Kafka cluster id (22 characters of URL-safe base64) from `seed`.
-fn cluster_id(seed: u64) -> String {
+/// Derives the id of a Kafka cluster or directory (22 characters of URL-safe base64) from `seed`.
+fn kafka_uuid(seed: u64) -> String {
     const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     let mut bits = u128::from(seed) | (0x706c_696d_736f_6c6c_u128 << 64);
     // The id has 128 bits, so the last character carries only two.
@@ -466,6 +526,7 @@ mod tests {
             bug: None,
             seed: 7,
             version: "4.4.0".into(),
+            topology: Default::default(),
         }
     }
 
@@ -538,9 +599,9 @@ mod tests {
 
     #[test]
     fn a_cluster_id_is_sixteen_bytes_of_base64() {
-        let id = cluster_id(42);
+        let id = kafka_uuid(42);
         assert_eq!(id.len(), 22);
         assert!("AQgw".contains(id.chars().last().expect("letters")), "{id}");
-        assert_ne!(id, cluster_id(43));
+        assert_ne!(id, kafka_uuid(43));
     }
 }

@@ -71,6 +71,7 @@ fn run_cluster(options: &Options, lab: Option<&Lab>) -> anyhow::Result<Exit> {
         bug: None,
         seed: 0,
         version: env!("CARGO_PKG_VERSION").to_owned(),
+        topology: Default::default(),
     };
     let nodes_dir = std::path::absolute(dir.nodes())?;
     let exe = own_exe()?.display().to_string();

@@ -1,35 +1,78 @@
-//! Silent corruption of a single bit.
+//! Chooses where to damage a file, and corrupts a single bit silently.
 
+use std::fs::File;
 use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use glob::Pattern;
 use rand::rngs::ChaCha8Rng;
-use rand::seq::IndexedRandom;
+use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use walkdir::WalkDir;
 
 use super::data::open_backing;
 use super::{Model, UNDO_DIR};
-use crate::FlippedBit;
+use crate::{FlippedBit, Truncation};
+
+const SCAN_BYTES: usize = 64 << 10;
 
 impl Model {
-    /// Chooses a bit in a non-empty file that matches a pattern, or in any if there is no pattern.
+    /// Chooses a bit in a file that matches a pattern, or in any if there is no pattern.
     pub(crate) fn choose_bit(
         &self,
         patterns: &[Pattern],
         seed: u64,
     ) -> io::Result<Option<FlippedBit>> {
-        let matches = |path: &str| patterns.is_empty() || patterns.iter().any(|p| p.matches(path));
-        let mut files = self.regular_files()?;
-        files.retain(|(path, size)| *size > 0 && path.to_str().is_some_and(matches));
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        Ok(files.choose(&mut rng).map(|(path, size)| FlippedBit {
-            path: path.clone(),
-            offset: rng.random_range(0..*size),
+        let file = self.choose_file(patterns, &mut rng)?;
+        Ok(file.map(|(path, data_bytes)| FlippedBit {
+            path,
+            offset: rng.random_range(0..data_bytes),
             bit: rng.random_range(0..8),
         }))
+    }
+
+    /// Chooses where to cut a file that matches a pattern, or any if there is no pattern.
+    pub(crate) fn choose_truncation(
+        &self,
+        patterns: &[Pattern],
+        seed: u64,
+    ) -> io::Result<Option<Truncation>> {
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let file = self.choose_file(patterns, &mut rng)?;
+        Ok(file.map(|(path, data_bytes)| {
+            let size = rng.random_range(0..data_bytes);
+            Truncation {
+                path,
+                size,
+                bytes_lost: data_bytes - size,
+            }
+        }))
+    }
+
+    /// Returns the path of a matching file that has data, and the length of that data.
+    fn choose_file(
+        &self,
+        patterns: &[Pattern],
+        rng: &mut ChaCha8Rng,
+    ) -> io::Result<Option<(PathBuf, u64)>> {
+        let matches = |path: &str| patterns.is_empty() || patterns.iter().any(|p| p.matches(path));
+        let mut files = self.regular_files()?;
+        files.retain(|(path, _)| path.to_str().is_some_and(matches));
+        files.shuffle(rng);
+        for (path, size) in files {
+            let data_bytes = size_without_padding(&self.root.join(&path), size)?;
+            if data_bytes > 0 {
+                return Ok(Some((path, data_bytes)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns whether the root has an entry with this name.
+    pub(crate) fn contains(&self, name: &str) -> bool {
+        self.root.join(name).exists()
     }
 
     /// Flips a bit and returns the new byte. The file is synced, so a power loss keeps the flip.
@@ -64,4 +107,21 @@ impl Model {
         }
         Ok(files)
     }
+}
+
+/// Returns `size` without the zeros at the end of the file. Kafka's indexes are 10 MiB of mostly those.
+fn size_without_padding(path: &Path, size: u64) -> io::Result<u64> {
+    let file = File::open(path)?;
+    let mut buffer = vec![0; SCAN_BYTES];
+    let mut end = size;
+    while end > 0 {
+        let start = end.saturating_sub(SCAN_BYTES as u64);
+        let block = &mut buffer[..(end - start) as usize];
+        file.read_exact_at(block, start)?;
+        if let Some(last) = block.iter().rposition(|byte| *byte != 0) {
+            return Ok(start + last as u64 + 1);
+        }
+        end = start;
+    }
+    Ok(0)
 }

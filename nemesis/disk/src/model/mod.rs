@@ -79,6 +79,11 @@ impl Model {
         })
     }
 
+    /// Returns whether the files stand for the objects of a remote store.
+    pub fn is_remote(&self) -> bool {
+        self.config.is_remote
+    }
+
     /// Removes the undo data, which leaves the current state in the backing directory.
     pub fn close(&mut self) -> io::Result<()> {
         fs::remove_dir_all(self.root.join(UNDO_DIR))

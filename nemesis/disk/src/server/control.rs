@@ -19,13 +19,13 @@ use super::mount::Mount;
 use super::{Event, probe};
 use crate::model::{Model, ROOT};
 use crate::protocol::Request;
-use crate::{DiskFault, FlippedBit};
+use crate::{DiskFault, FlippedBit, Truncation};
 
 /// The number of files that are checked through the mount after a power loss or a wipe.
 const VERIFIED_FILES_MAX: usize = 32;
 
-/// A running application can overwrite or delete the chosen file before the bit is read back.
-const FLIP_ATTEMPTS: u64 = 5;
+/// A running application can overwrite or delete the chosen file before the damage is verified.
+const DAMAGE_ATTEMPTS: u64 = 5;
 
 pub(super) fn handle(
     line: &str,
@@ -56,6 +56,12 @@ pub(super) fn handle(
         (Request::Heal(fault), Some(mount)) => Ok(mount.state.lock().faults.heal(fault).into()),
         (Request::FlipBit { patterns, seed }, Some(mount)) => {
             encode("flip a bit", mount.flip_bit(&patterns, seed))
+        }
+        (Request::Truncate { patterns, seed }, Some(mount)) => {
+            encode("truncate a file", mount.truncate(&patterns, seed))
+        }
+        (Request::Contains(name), Some(mount)) => {
+            Ok(mount.state.lock().model.contains(&name).into())
         }
         (request, _) => Err(io::Error::other(format!("unexpected request: {request:?}"))),
     }
@@ -136,9 +142,22 @@ impl Mount {
         }
     }
 
+    /// Goes through the mount, so that the kernel drops the cached pages. Nothing is cut while writes fail.
+    fn truncate(&self, patterns: &[String], seed: u64) -> io::Result<Option<Truncation>> {
+        let patterns = parse_patterns(patterns)?;
+        for attempt in 0..DAMAGE_ATTEMPTS {
+            let seed = seed.wrapping_add(attempt);
+            let chosen = self.state.lock().model.choose_truncation(&patterns, seed)?;
+            let Some(chosen) = chosen else { break };
+            if probe::truncate(self.dir.join(&chosen.path), chosen.size)? {
+                return Ok(Some(chosen));
+            }
+        }
+        Ok(None)
+    }
+
     fn flip_bit(&self, patterns: &[String], seed: u64) -> io::Result<Option<FlippedBit>> {
-        let patterns: Result<Vec<_>, _> = patterns.iter().map(|text| Pattern::new(text)).collect();
-        let patterns = patterns.map_err(io::Error::other)?;
+        let patterns = parse_patterns(patterns)?;
         self.state.lock().keep_cache = false;
         let result = self.flip_until_visible(&patterns, seed);
         self.state.lock().keep_cache = true;
@@ -150,7 +169,7 @@ impl Mount {
         patterns: &[Pattern],
         seed: u64,
     ) -> io::Result<Option<FlippedBit>> {
-        for attempt in 0..FLIP_ATTEMPTS {
+        for attempt in 0..DAMAGE_ATTEMPTS {
             let target = self
                 .state
                 .lock()
@@ -171,9 +190,14 @@ impl Mount {
             }
         }
         Err(io::Error::other(format!(
-            "the application overwrote each of {FLIP_ATTEMPTS} flipped bits at once"
+            "the application overwrote each of {DAMAGE_ATTEMPTS} flipped bits at once"
         )))
     }
+}
+
+fn parse_patterns(patterns: &[String]) -> io::Result<Vec<Pattern>> {
+    let patterns: Result<_, _> = patterns.iter().map(|text| Pattern::new(text)).collect();
+    patterns.map_err(io::Error::other)
 }
 
 fn ignore_uncached(result: io::Result<()>) -> io::Result<()> {

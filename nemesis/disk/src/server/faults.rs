@@ -10,6 +10,8 @@ use crate::DiskFault;
 
 pub(super) const SLOW_WRITE: Duration = Duration::from_millis(10);
 pub(super) const SLOW_SYNC: Duration = Duration::from_millis(100);
+/// Longer than Kafka's `remote.fetch.max.wait.ms`, so that the first read of a segment times out.
+pub(super) const SLOW_REMOTE_OPEN: Duration = Duration::from_millis(600);
 
 /// Who sent a request. Probes do not count as affected requests.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -260,10 +260,13 @@ impl Filesystem for FaultFs {
         reply: ReplyOpen,
     ) {
         let mut state = self.state.lock();
-        match state.model.open(ino.0) {
-            Ok(()) => reply.opened(FileHandle(0), open_flags(state.keep_cache)),
+        let (delay, result) = state.open(ino);
+        let flags = open_flags(state.keep_cache);
+        drop(state);
+        replies::after(delay, move || match result {
+            Ok(()) => reply.opened(FileHandle(0), flags),
             Err(error) => reply.error(error.into()),
-        }
+        });
     }
 
     fn release(

@@ -26,6 +26,7 @@ enum Probe {
     Write { dir: PathBuf },
     ReadByte { path: PathBuf, offset: u64 },
     Sizes { paths: Vec<PathBuf> },
+    Truncate { path: PathBuf, size: u64 },
 }
 
 /// The outcome of writing and syncing one byte.
@@ -51,6 +52,11 @@ pub(super) fn read_byte(path: PathBuf, offset: u64) -> io::Result<Option<u8>> {
 /// Returns the size of each file, or `None` if it does not exist.
 pub(super) fn sizes(paths: Vec<PathBuf>) -> io::Result<Vec<Option<u64>>> {
     spawn(&Probe::Sizes { paths })
+}
+
+/// Cuts a file to `size` and syncs it. Returns whether it was longer, and both succeeded.
+pub(super) fn truncate(path: PathBuf, size: u64) -> io::Result<bool> {
+    spawn(&Probe::Truncate { path, size })
 }
 
 fn spawn<T: DeserializeOwned>(probe: &Probe) -> io::Result<T> {
@@ -99,8 +105,21 @@ fn run(probe: &str) -> io::Result<()> {
             let size = |path: &PathBuf| path.metadata().ok().map(|metadata| metadata.len());
             serde_json::to_string(&paths.iter().map(size).collect::<Vec<_>>())
         }
+        Probe::Truncate { path, size } => {
+            serde_json::to_string(&shorten(&path, size).unwrap_or(false))
+        }
     };
     writeln!(io::stdout(), "{}", output?)
+}
+
+fn shorten(path: &Path, size: u64) -> io::Result<bool> {
+    let file = File::options().write(true).open(path)?;
+    if file.metadata()?.len() <= size {
+        return Ok(false);
+    }
+    file.set_len(size)?;
+    file.sync_all()?;
+    Ok(true)
 }
 
 fn write_and_sync(dir: &Path) -> io::Result<WriteOutcome> {

@@ -1,10 +1,11 @@
 //! The state that FUSE requests, control requests and writeback share under one lock.
 
 use std::io;
+use std::time::Duration;
 
 use fuser::{INodeNo, WriteFlags};
 
-use super::faults::{Faults, Origin};
+use super::faults::{Faults, Origin, SLOW_REMOTE_OPEN};
 use crate::DiskFault;
 use crate::model::{Model, PROBE};
 
@@ -16,6 +17,17 @@ pub(super) struct DiskState {
 }
 
 impl DiskState {
+    /// Opens a file. Also returns how long the response must wait.
+    pub(crate) fn open(&mut self, ino: INodeNo) -> (Option<Duration>, io::Result<()>) {
+        // The probe must get as far as its write.
+        if !self.model.is_remote() || origin(ino) == Origin::Probe {
+            return (None, self.model.open(ino.0));
+        }
+        let delay = self.faults.delay(Origin::Application, SLOW_REMOTE_OPEN);
+        let checked = self.faults.check(Origin::Application, false);
+        (delay, checked.and_then(|()| self.model.open(ino.0)))
+    }
+
     pub(crate) fn write(
         &mut self,
         ino: INodeNo,

@@ -85,7 +85,7 @@ fn a_running_reader_sees_a_flipped_bit() {
         let mounted = Mounted::new();
         assert_eq!(mounted.disk.flip_bit(&[], 1).unwrap(), None);
         fs::create_dir(mounted.path("topic")).unwrap();
-        fs::write(mounted.path("topic/0.log"), [0; 20_000]).unwrap();
+        fs::write(mounted.path("topic/0.log"), [0xff; 20_000]).unwrap();
         let reader = File::open(mounted.path("topic/0.log")).unwrap();
         let mut content = [0; 20_000];
         reader.read_exact_at(&mut content, 0).unwrap();
@@ -96,7 +96,32 @@ fn a_running_reader_sees_a_flipped_bit() {
             .unwrap();
         assert_eq!(flipped.path.to_str(), Some("topic/0.log"));
         reader.read_exact_at(&mut content, 0).unwrap();
-        assert_eq!(content[flipped.offset as usize], 1 << flipped.bit);
-        assert_eq!(content.iter().map(|byte| byte.count_ones()).sum::<u32>(), 1);
+        assert_eq!(content[flipped.offset as usize], !(1 << flipped.bit));
+        assert_eq!(
+            content.iter().map(|byte| byte.count_zeros()).sum::<u32>(),
+            1
+        );
+    });
+}
+
+#[test]
+#[ignore = "requires /dev/fuse"]
+fn a_truncation_hits_the_data_of_a_preallocated_file_and_outlasts_a_power_loss() {
+    isolated(|| {
+        let mounted = Mounted::new();
+        let patterns = ["*.index".to_owned()];
+        fs::write(mounted.path("0.log"), [1; 100]).unwrap();
+        let index = File::create(mounted.path("0.index")).unwrap();
+        index.set_len(10 << 20).unwrap();
+        assert_eq!(mounted.disk.truncate(&patterns, 1).unwrap(), None);
+        index.write_all_at(&[1; 16], 0).unwrap();
+        index.sync_all().unwrap();
+        drop(index);
+        let cut = mounted.disk.truncate(&patterns, 1).unwrap().unwrap();
+        assert_eq!(cut.size + cut.bytes_lost, 16);
+        mounted.disk.cut_power().unwrap();
+        mounted.disk.restore_power().unwrap();
+        let left = fs::read(mounted.path("0.index")).unwrap();
+        assert!(left.len() < 16 && left.len() as u64 == cut.size, "{left:?}");
     });
 }

@@ -98,6 +98,7 @@ impl Sampler {
             ],
             TargetRole::Controller
             | TargetRole::Coordinator
+            | TargetRole::Tier
             | TargetRole::App
             | TargetRole::Node(_)
             | TargetRole::Follower(_) => &[GrudgeShape::IsolateOne, GrudgeShape::OneWay],

@@ -6,7 +6,8 @@ reasons! {
     // Runs that were cut short.
     HarnessFailed { cause: String } => "the harness failed: {cause}";
     FailedRestart { node: String, cause: String }
-        => "{node} did not restart after a storage fault: {cause}";
+        => "{node} did not restart after a storage fault: {cause}",
+        fix "See the end of that node's log. It stays down until you repair its files or replace its disk";
     ProducerFailed { error: String }
         => "the run was cut short, because the producer reported a fatal error and must be replaced: {error}";
     ScenarioIncomplete { reason: String } => "the scenario did not finish: {reason}";

@@ -414,6 +414,7 @@ table! {
         Progress {
             /// A node did not start again after a storage fault.
             FailedRestart
+                .effect(Effect::Outage)
                 .properties(&[RefutesConvergence, WithoutRecord, AboutProgress, NoRecovery])
                 .title("a node does not restart");
             /// The cluster had not recovered at the settle limit.

@@ -91,6 +91,9 @@ pub struct ReplicaPoll {
     /// The size of the log on disk, if measured.
     #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "known")]
     pub bytes: Option<u64>,
+    /// The first offset on the node's own disk, if the topic has a remote tier (KIP-405).
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "known")]
+    pub local_start: Option<i64>,
 }
 
 impl ReplicaPoll {

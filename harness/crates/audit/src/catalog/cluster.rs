@@ -11,7 +11,7 @@ use plimsoll_spec::options::{
     Key, Options, Overrides, Setting, is_consumer_only, is_producer_only,
 };
 use plimsoll_spec::scenario::{self, ClusterShape};
-use plimsoll_systems::Protocol;
+use plimsoll_systems::{Protocol, Topology};
 use plimsoll_workloads::{PipelineKind, WorkloadChoice};
 
 use super::application;
@@ -42,6 +42,12 @@ pub const BETWEEN_SITES: [&str; 2] = [LINK_CUT, SITE_DESTROYED];
 pub const SITE_INCIDENTS: [&str; 3] = [RACK_OUTAGE, LINK_CUT, SITE_DESTROYED];
 /// The incident that needs a compose cluster.
 pub const RECREATED_CONTAINERS: &str = "recreated-containers";
+/// The incident that needs several log directories.
+const DISK_FAILURE: &str = "disk-failure";
+/// The incident that needs tiered storage.
+const TIER_OUTAGE: &str = "tier-outage";
+/// The incident that needs a dynamic quorum.
+const CONTROLLER_REPLACEMENT: &str = "controller-replacement";
 /// What an audit of a single broker says about its figures.
 pub const ONE_BROKER: &str = "One broker has no failover, so writes stop whenever it is down.";
 
@@ -61,12 +67,18 @@ const CATALOG: &[(&str, u32)] = &[
     ("disk-replacement", 5),
     (FORCED_ELECTION, 7),
     (SITE_DESTROYED, 7),
+    (CONTROLLER_REPLACEMENT, 3),
     ("full-disk", 3),
+    (DISK_FAILURE, 3),
+    (TIER_OUTAGE, 3),
     ("power-loss", 3),
     (LAGGING_FOLLOWERS, 6),
     (POWER_OUTAGE, 3),
     (RECREATED_CONTAINERS, 3),
 ];
+
+/// The smallest controller quorum that survives the loss of a voter.
+const TOLERANT_QUORUM: u16 = 3;
 
 /// Options of the log workload's clients, which a consumer group does not have.
 const LOG_OPTIONS: [Key; 5] = [
@@ -101,8 +113,18 @@ fn may_apply(incident: &str, options: &Options) -> bool {
                 && (capabilities(options).is_discovered || has_sites)
         }
         RECREATED_CONTAINERS => options.system.compose_file().is_some(),
-        _ => true,
+        _ => capabilities(options).is_discovered || lacking(incident, options.topology()).is_none(),
     }
+}
+
+/// Returns why `incident` cannot happen to a cluster with this `topology`, if it cannot.
+fn lacking(incident: &str, topology: Topology) -> Option<&'static str> {
+    Some(match incident {
+        DISK_FAILURE if topology.log_dirs < 2 => "it requires several log directories",
+        TIER_OUTAGE if !topology.has_remote_tier => "it requires tiered storage",
+        CONTROLLER_REPLACEMENT if !topology.has_dynamic_quorum => "it requires a dynamic quorum",
+        _ => return None,
+    })
 }
 
 /// Returns the typical duration of `incident` relative to the others, if it is one for clusters.
@@ -147,7 +169,29 @@ pub(super) fn for_incident(
     if has_isr && let Some(reason) = scenario.why_inapplicable(shape(&options, facts)) {
         return Err(not_applicable(reason));
     }
+    let is_discovered = capabilities(&options).is_discovered;
+    let topology = match facts {
+        Some(facts) if is_discovered => facts.topology,
+        _ => options.topology(),
+    };
+    if let Some(reason) = lacking(incident, topology) {
+        return Err(not_applicable(reason));
+    }
+    if incident == TIER_OUTAGE {
+        // Records must reach the tier, and leave the local disks, within the incident.
+        let is_kept = |name: &str| name != "segment.ms" && !name.starts_with("local.retention.");
+        edit_pairs(&mut test, Key::TopicConfig, |pairs| pairs.filter(is_kept));
+    }
     let error = match incident {
+        TIER_OUTAGE if is_discovered => unsupported(
+            "plimsoll cannot make the plugin of your remote tier fail; an audit of a broker's server.properties tests these settings with a tier of its own",
+        ),
+        CONTROLLER_REPLACEMENT if is_discovered => unsupported(
+            "plimsoll cannot format the disk of a container; an audit of a broker's server.properties tests these settings with a local quorum",
+        ),
+        CONTROLLER_REPLACEMENT if voters(&options) < TOLERANT_QUORUM => {
+            not_applicable("a quorum of fewer than three controllers cannot replace one")
+        }
         COORDINATOR_LOSS if !has_groups => not_applicable("it requires Kafka's consumer groups"),
         CONTROLLER_LOSS if protocol.store().is_some() => {
             not_applicable("this system has no controller")
@@ -178,6 +222,13 @@ pub(super) fn for_incident(
         }
     };
     Err(error)
+}
+
+fn voters(options: &Options) -> u16 {
+    match options.controllers {
+        0 => options.nodes,
+        dedicated => dedicated,
+    }
 }
 
 /// Returns the shape of the cluster from the `facts` of an earlier run, or else from the `options`.

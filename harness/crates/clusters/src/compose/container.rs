@@ -21,7 +21,7 @@ use super::guard::{Guard, Notice};
 use super::helper::{Helper, Request};
 use super::inspect::{ContainerInfo, inspect_one};
 use super::project::DisposableProject;
-use super::storage::{METADATA, NodeDir, NodeDirs, RECORD_FILES};
+use super::storage::{METADATA, NodeDir, NodeDirs, file_classes};
 use super::zookeeper;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -383,17 +383,18 @@ impl Target for Container {
                 .iter()
                 .map(|dir| dir.disk.clone())
                 .collect::<Option<_>>()?,
-            record_files: RECORD_FILES.map(str::to_owned).into(),
+            files: file_classes(),
         })
     }
 
-    fn erase(&mut self, scope: Erase) -> io::Result<DataDestroyed> {
-        let keep = match scope {
+    fn erase(&mut self, scope: Erase<'_>) -> io::Result<DataDestroyed> {
+        let (partitions, keep) = match scope {
             Erase::Container => return self.recreate().map_err(io_error),
-            Erase::Records => METADATA.map(str::to_owned).into(),
-            Erase::Disk => Vec::new(),
+            Erase::Records(partitions) => (partitions, METADATA.map(str::to_owned).into()),
+            Erase::Disk(partitions) => (partitions, Vec::new()),
         };
-        let disks = self.storage().ok_or(io::ErrorKind::Unsupported)?.disks;
+        let storage = self.storage().ok_or(io::ErrorKind::Unsupported)?;
+        let disks = storage.disks_with_replica(partitions)?;
         let bytes: Result<u64, _> = disks.iter().map(|disk| disk.wipe(&keep)).sum();
         bytes.map(DataDestroyed::erased).map_err(io::Error::other)
     }

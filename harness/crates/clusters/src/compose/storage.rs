@@ -15,6 +15,8 @@ use plimsoll_engine::exit::error_chain;
 use plimsoll_engine::system::DISK_SERVER;
 use plimsoll_engine::usage::unsupported;
 use plimsoll_nemesis::disk::{Disk, DiskConfig};
+use plimsoll_nemesis::faults::FileClass;
+use plimsoll_systems::Description;
 use tar::{EntryType, Header};
 
 use super::discovery::{Member, Topology};
@@ -25,7 +27,7 @@ use super::project::DisposableProject;
 use super::zookeeper;
 
 /// The files that hold records in Kafka, the built-in broker and Redpanda.
-pub(crate) const RECORD_FILES: [&str; 3] = ["[!_]*/*.log", "partitions/*/*.log", "kafka/*/*/*.log"];
+const RECORD_FILES: [&str; 3] = ["[!_]*/*.log", "partitions/*/*.log", "kafka/*/*/*.log"];
 /// The entries that hold cluster metadata in KRaft, ZooKeeper and the built-in broker.
 pub(crate) const METADATA: [&str; 10] = [
     "__cluster_metadata-0",
@@ -39,6 +41,14 @@ pub(crate) const METADATA: [&str; 10] = [
     "cluster-id",
     "node-id",
 ];
+
+/// Returns globs for each class of file. Those other than the records are the ones that Kafka has.
+pub(crate) fn file_classes() -> BTreeMap<FileClass, Vec<String>> {
+    let kafka = Description::built_in("kafka");
+    let mut files = kafka.map(|kafka| kafka.other_files).unwrap_or_default();
+    files.insert(FileClass::Records, RECORD_FILES.map(str::to_owned).into());
+    files
+}
 /// The mount point of the run's volume in our own containers.
 const ROOT: &str = "/disks";
 

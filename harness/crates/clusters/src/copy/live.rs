@@ -10,9 +10,10 @@ use plimsoll_kafka_client::messages::{
     BrokerMetadata, ConfigEntry, ConfigResource, PartitionMetadata, Request, Response,
 };
 use plimsoll_kafka_client::{AclResource, Bootstrap, RemoteCluster};
-use plimsoll_spec::options::config_names::suggestion;
+use plimsoll_spec::options::config_names::{REMOTE_STORAGE, suggestion};
+use plimsoll_systems::Topology;
 
-use crate::command_config;
+use crate::{command_config, topology};
 
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
@@ -100,6 +101,20 @@ impl LiveCluster {
     /// Returns the first broker's value for a setting.
     pub fn value<'a>(&'a self, name: &'a str) -> Option<&'a str> {
         self.values(name).next()
+    }
+
+    /// Returns the disks and the quorum of the cluster, and whether the topic has a remote tier.
+    pub fn topology(&self) -> Topology {
+        let kraft_version = self.features.get("kraft.version").copied();
+        let entries = || self.brokers.values().flatten();
+        let setting = |name: &str| entries().find(|it| it.name == name)?.value.as_deref();
+        let mut topic = self.topic_settings.iter();
+        Topology {
+            has_remote_tier: topic.any(|entry| {
+                entry.name == REMOTE_STORAGE && entry.value.as_deref() == Some("true")
+            }),
+            ..topology::of_settings(setting, kraft_version)
+        }
     }
 
     pub fn uses_zookeeper(&self) -> bool {

@@ -9,6 +9,7 @@
 mod file;
 mod live;
 mod settings;
+mod storage;
 #[cfg(test)]
 mod tests;
 mod topology;
@@ -131,6 +132,7 @@ impl LocalCopy {
         );
         version::describe(live, &mut copy)?;
         topology::describe_live(live, &mut copy);
+        storage::describe(live.topology(), &mut copy);
         settings::describe_live(live, &mut copy);
         copy.differs(
             "security",

@@ -51,7 +51,10 @@ pub(crate) const REASONS: [(&str, &str); 7] = [
         "security settings",
     ),
     ("listener", "the copy has its own listeners"),
-    ("remote. local.retention.", "the copy has no tiered storage"),
+    (
+        "remote. local.retention.",
+        "the copy has no remote tier, or one of its own",
+    ),
     (
         "class reporters providers assignors",
         "plugins are not installed in the copy",

@@ -9,10 +9,12 @@ use plimsoll_spec::options::config_names::{
     ZOOKEEPER_SESSION, suggestion,
 };
 use plimsoll_spec::options::{Acks, Flush, KAFKA_REPLICA_LAG_MS, KAFKA_SESSION_MS, Key};
+use plimsoll_systems::Topology;
 use plimsoll_systems::minor_version;
 
 use super::{Effective, values};
 use crate::durability::Durability;
+use crate::topology;
 
 /// The longest that Kafka collects ISR changes before it announces them through ZooKeeper.
 const ISR_PROPAGATION_MS_MAX: u64 = 60_000;
@@ -27,6 +29,15 @@ impl Effective<'_> {
     pub fn uses_zookeeper(&self) -> bool {
         let is_set = |name| values::<String>(&self.brokers, name).next().is_some();
         is_set("zookeeper.connect") && !is_set("process.roles")
+    }
+
+    /// Returns the disks, tiers and quorum that the brokers report.
+    pub fn topology(&self) -> Topology {
+        let setting = |name: &str| {
+            let mut named = self.brokers.iter().filter(|entry| entry.name == name);
+            named.find_map(|entry| entry.value.as_deref())
+        };
+        topology::of_settings(setting, self.features.get("kraft.version").copied())
     }
 
     /// Returns how long a leader may keep a change of its ISR from the other brokers, if it can.

@@ -190,11 +190,12 @@ fn only_reported_timers_that_differ_from_kafkas_defaults_count_as_changed() {
 #[test]
 fn default_timers_restore_every_timer_of_the_bundled_descriptions() {
     use plimsoll_spec::options::{KAFKA_OPTION_TIMERS, KAFKA_OTHER_TIMERS};
-    // These affect only startup, log cleanup or the values that a client may choose.
+    // These affect only startup, log cleanup, offloading or the values that a client may choose.
     let harmless = [
         "initial.broker.",
         "zookeeper.connection.",
         "log.",
+        "remote.log.",
         "group.consumer.min.",
     ];
     let descriptions = [

@@ -7,14 +7,14 @@ use plimsoll_checkers::history::Cleanup;
 use plimsoll_kafka_client::messages::{NewTopic, RecordFormat};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_spec::options::config_names::{
-    BROKER_FLUSH, MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS,
+    BROKER_FLUSH, MIN_INSYNC, REMOTE_STORAGE, TOPIC_FLUSH, UNCLEAN_ELECTIONS,
 };
 use plimsoll_spec::options::{Flush, Key};
 
 use super::{Effective, values};
 
-/// A generous bound on the bytes that a batch header, a key and record headers add to a value.
-const RECORD_OVERHEAD_MAX: u64 = 1024;
+/// Makes the segments of a topic roll, move to the remote tier and leave the local disks within seconds.
+const QUICK_OFFLOAD: [(&str, &str); 2] = [("segment.ms", "1000"), ("local.retention.ms", "2000")];
 
 impl Effective<'_> {
     /// Returns the topic to create. `--topic-config` overrides the derived settings.
@@ -55,11 +55,26 @@ impl Effective<'_> {
                 .filter(|(key, ..)| !self.is_shared || self.spec.is_set(*key))
                 .map(|(_, name, value)| (name.to_owned(), value))
                 .chain(options.mode.topic_settings())
+                .chain(self.tiered_settings())
                 .filter(|(name, _)| given.iter().all(|(other, _)| other != name))
                 .chain(given.iter().cloned())
                 .collect(),
             broker_racks: self.broker_racks(),
         }
+    }
+
+    fn tiered_settings(&self) -> Vec<(String, String)> {
+        if !self.options.tiered_storage {
+            return Vec::new();
+        }
+        let mut settings = vec![(REMOTE_STORAGE, "true")];
+        // The figures of an incident must be those of production, where a broker has hours of records on its disks.
+        let scenario = self.spec.scenario();
+        if scenario.is_none_or(|scenario| !scenario.is_incident() || scenario.awaits_offload()) {
+            settings.extend(QUICK_OFFLOAD);
+        }
+        let owned = |(name, value): (&str, &str)| (name.to_owned(), value.to_owned());
+        settings.into_iter().map(owned).collect()
     }
 
     /// Returns the id and rack of each broker, if the cluster could otherwise give a rack more
@@ -114,12 +129,11 @@ impl Effective<'_> {
             // Negative means unlimited.
             u64::try_from(value.unwrap_or(0)).ok()
         };
-        // Compression can expand a value a little.
-        let record_bytes_max = u64::from(format.size.unwrap_or(0)) * 5 / 4 + RECORD_OVERHEAD_MAX;
         let clocks_are_accurate = !self.faults().any(FaultKind::affects_clock);
         Cleanup {
             retention_ms: limit("retention.ms").map(|ms| if clocks_are_accurate { ms } else { 0 }),
-            retention_records: limit("retention.bytes").map(|bytes| bytes / record_bytes_max),
+            retention_records: limit("retention.bytes")
+                .map(|bytes| bytes / format.stored_bytes_max()),
             compacted_keys: if may("compact") { format.keys } else { None },
             producer_expiration_ms: values(&self.brokers, "producer.id.expiration.ms").min(),
             offsets_retention_ms: values::<u64>(&self.brokers, "offsets.retention.minutes")

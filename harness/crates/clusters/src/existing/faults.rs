@@ -142,7 +142,9 @@ impl Faults {
 fn check_target(role: &TargetRole, file: &FaultFile) -> Result<(), UsageError> {
     let problem = match role {
         TargetRole::All => "would leave no broker to verify the fault",
-        TargetRole::App | TargetRole::Coordinator => "does not apply to an existing cluster",
+        TargetRole::App | TargetRole::Coordinator | TargetRole::Tier => {
+            "does not apply to an existing cluster"
+        }
         TargetRole::Followers | TargetRole::Rack if file.max_impaired == 1 => {
             "hits several brokers at once, which requires max_impaired in the file"
         }

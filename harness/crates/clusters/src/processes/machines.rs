@@ -34,7 +34,7 @@ pub fn prepare(spec: &RunSpec, system: &mut ResolvedSystem) -> anyhow::Result<()
                 None
             }
             Some(_) => Some("implement `System::data_dir`"),
-            None if system.description.uses("data") => None,
+            None if system.description.has_data_dir() => None,
             None => Some("its description must keep the data in {data}"),
         };
         if let Some(hint) = hint {
@@ -79,6 +79,7 @@ pub fn maintenance(
         &info.layout,
         info.client_port(),
         &effective.options.topic,
+        effective.options.topology(),
         dir.path().join(LOG_DIR),
         Duration::from_millis(info.system.description.start_limit.ms),
     )))

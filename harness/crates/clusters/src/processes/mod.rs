@@ -201,6 +201,7 @@ impl Processes {
             .system
             .insert(info.system.instantiate(&info.layout, &settings, absolute));
         info.title = system.describe();
+        info.has_remote_tier = system.remote_tier().is_some();
         if self.loan.is_some() {
             return Ok(NodeSet::default().with_instances(info.instances.clone()));
         }
@@ -247,14 +248,14 @@ impl Cluster for Processes {
     }
 
     fn start(&mut self, effective: &mut Effective<'_>, dir: &RunDir) -> anyhow::Result<()> {
-        self.live.nemeses = Vec::from_iter(machines::maintenance(&self.info, effective, dir));
-        self.live
-            .nemeses
-            .extend(lab::nemeses(&self.info, effective, self.lab.as_ref())?);
+        self.live.nemeses = Vec::from_iter(lab::nemeses(&self.info, effective, self.lab.as_ref())?);
         if !self.live.is_started() {
             let nodes = self.create_nodes(effective, dir)?;
             self.live.start(&nodes)?;
         }
+        // Only now does the layout have the nodes' directories.
+        let maintenance = machines::maintenance(&self.info, effective, dir);
+        self.live.nemeses.extend(maintenance);
         self.live
             .nemeses
             .extend(self.forwarding.as_ref().map(Forwarding::nemesis));
@@ -292,8 +293,8 @@ impl Cluster for Processes {
         let (options, nodes) = (&effective.options, &self.info.layout.nodes);
         let read =
             |system| evidence::read(system, nodes, &options.topic, options.partitions.into());
-        // The disk evidence covers only the run's own topic.
-        if options.workload.properties().clients_choose_topics {
+        // The disk evidence covers only the run's own topic, and no remote tier.
+        if options.workload.properties().clients_choose_topics || options.tiered_storage {
             return Ok(());
         }
         let disks = self.system.as_deref().and_then(read);

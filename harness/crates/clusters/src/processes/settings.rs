@@ -46,5 +46,6 @@ pub(super) fn cluster_settings(options: &Options, is_built_in_broker: bool) -> C
         bug: options.bug.clone(),
         seed: 0,
         version: String::new(),
+        topology: options.topology(),
     }
 }

@@ -65,6 +65,7 @@ impl ConditionContext<'_> {
                 .operation
                 .map(|name| format!("{name} is still running")),
             Condition::Recovered { writes } => self.unrecovered(*writes),
+            Condition::Offloaded => first(&|partition| partition.is_offloaded),
             Condition::Replicated => {
                 let is_unmet = self.cluster.is_under_replicated();
                 is_unmet.then(|| "a partition is under-replicated".to_owned())

@@ -5,7 +5,8 @@ use plimsoll_checkers::history::events::{
 };
 use plimsoll_checkers::{DataLoss, FaultAction, FaultDescription, FaultEffect};
 use plimsoll_nemesis::faults::{
-    self, Effect, Fault, FaultKind, FaultSpec, GrudgeShape, OperationKind, Plane, RequestAction,
+    self, Effect, Fault, FaultKind, FaultSpec, FileClass, GrudgeShape, OperationKind, Plane,
+    RequestAction, TargetRole,
 };
 use plimsoll_nemesis::inject::{HealReport, VerifiedFault};
 use plimsoll_nemesis::schedule::{PlannedFault, UNTIL_HEALED_MS};
@@ -32,8 +33,17 @@ pub(super) fn installed(
     was_working: bool,
 ) -> FaultPhase {
     let fault = &planned.fault;
+    let mut described = description(fault.kind(), fault.spec());
+    if fault.selector().role == TargetRole::Tier {
+        described.action = Some(FaultAction::DisturbTier);
+    } else if verified
+        .file
+        .is_some_and(|class| class != FileClass::Records)
+    {
+        described.action = Some(FaultAction::CorruptFile);
+    }
     FaultPhase::Installed {
-        description: Some(description(fault.kind(), fault.spec())),
+        description: Some(described),
         injection: Box::new(Injection {
             role: fault.selector().role.to_string(),
             strength: strength(fault),
@@ -88,7 +98,7 @@ pub(super) fn description(kind: FaultKind, spec: FaultSpec) -> FaultDescription 
 fn action(kind: FaultKind) -> Option<FaultAction> {
     Some(match kind {
         FaultKind::Rescale => FaultAction::AddInstance,
-        FaultKind::BitFlip => FaultAction::CorruptRecords,
+        FaultKind::BitFlip | FaultKind::Truncate => FaultAction::CorruptRecords,
         FaultKind::SlowDisk => FaultAction::DelayDisk,
         FaultKind::Request(RequestAction::DropResponse) => FaultAction::DropResponse,
         FaultKind::Request(RequestAction::DelayResponse) => FaultAction::DelayResponse,
@@ -99,6 +109,10 @@ fn action(kind: FaultKind) -> Option<FaultAction> {
         FaultKind::DependencyHangs => FaultAction::HangDependency,
         FaultKind::Operation(OperationKind::ForceElection) => FaultAction::ForceElection,
         FaultKind::Operation(OperationKind::Upgrade) => FaultAction::Upgrade,
+        FaultKind::Operation(OperationKind::MoveReplicas) => FaultAction::MoveReplicas,
+        FaultKind::Operation(OperationKind::AddController) => FaultAction::AddVoter,
+        FaultKind::Operation(OperationKind::RemoveController) => FaultAction::RemoveVoter,
+        FaultKind::Operation(OperationKind::ReplaceController) => FaultAction::ReplaceVoter,
         _ => return None,
     })
 }
@@ -150,7 +164,7 @@ fn scope(fault: &Fault) -> String {
         Fault::Partition(partition) => links(partition.shape, partition.plane),
         Fault::Impair(impair) => links(impair.shape, impair.plane),
         Fault::Request(fault) if !fault.apis.is_empty() => fault.api_list(),
-        _ => String::new(),
+        _ => fault.file().map_or("", FileClass::name).to_owned(),
     }
 }
 

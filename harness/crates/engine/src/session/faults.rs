@@ -95,7 +95,7 @@ impl Faults {
     /// Cancels the remaining steps and heals all active faults.
     pub fn heal_all(&mut self, context: &mut FaultContext<'_>, out: Out<'_>) {
         self.is_healing_all = true;
-        self.script.stop(out);
+        self.script.stop(self.has_lost_node, out);
         context.timers.clear(TimerKind::Fault);
         for (id, active) in &self.active.by_id {
             // The request that this fault is waiting for may never come, and an operation may be
@@ -196,12 +196,19 @@ impl Faults {
     ) {
         active.targets.clone_from(&verified.targets);
         let was_working = hit_working_application(&active, context.cluster);
+        let has_started_targets = verified.has_started_targets;
         let phase = fault_events::installed(&active.planned, verified, was_working);
         out.push(fault_events::record(&active, phase));
         if active.state != FaultState::Healing {
             active.state = FaultState::Installed;
         }
-        note_effects(&active, context, out);
+        note_effects(&active, context);
+        if has_started_targets {
+            for node in &active.targets {
+                let incarnation = context.cluster.next_incarnation(node);
+                note_start(node, incarnation, context.cluster, out);
+            }
+        }
         if active.planned.fault.kind().stops_node() {
             // From now on, the nodes' downtime is attributed to this fault.
             for earlier in &mut self.active.restarting {
@@ -251,7 +258,7 @@ fn hit_working_application(active: &ActiveFault, cluster: &ObservedCluster) -> b
 }
 
 /// Updates what is known about the nodes and instances that a fault has hit.
-fn note_effects(active: &ActiveFault, context: &mut FaultContext<'_>, out: Out<'_>) {
+fn note_effects(active: &ActiveFault, context: &mut FaultContext<'_>) {
     let kind = active.planned.fault.kind();
     let targets = &active.targets;
     if let Some(application) = &mut context.cluster.group.application
@@ -266,10 +273,8 @@ fn note_effects(active: &ActiveFault, context: &mut FaultContext<'_>, out: Out<'
     if kind.disables_node() && !kind.is_operation() && !active.has_duration() {
         context.cluster.set_awaits_heal(targets, true);
     }
-    if kind == FaultKind::Operation(OperationKind::AddBroker) {
-        for node in targets {
-            note_start(node, 1, context.cluster, out);
-        }
+    if kind == FaultKind::Operation(OperationKind::RemoveController) {
+        context.cluster.remove_controllers(targets);
     }
     if kind == FaultKind::Operation(OperationKind::Decommission) || active.planned.is_forever() {
         context.cluster.mark_lost(targets);

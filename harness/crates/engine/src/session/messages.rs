@@ -41,6 +41,9 @@ pub struct ReplicaReport {
     /// The size of the log on disk in bytes, if measured.
     #[serde(default)]
     pub bytes: Option<i64>,
+    /// The first offset on the node's own disk, if the topic has a remote tier.
+    #[serde(default)]
+    pub local_start: Option<i64>,
     /// The node ids of the in-sync replicas.
     pub isr: Vec<i32>,
     /// The node ids of the assigned replicas.

@@ -140,6 +140,20 @@ impl Layout {
         self
     }
 
+    /// Adds `count` dedicated controllers that are spares.
+    pub fn with_spare_controllers(mut self, count: u16) -> Layout {
+        for _ in 0..count {
+            let dedicated = self.nodes.iter().filter(|node| !node.is_broker).count();
+            let id = self.nodes.last().map_or(0, |node| node.id) + 1;
+            self.nodes.push(NodeSpec {
+                is_broker: false,
+                is_spare: true,
+                ..NodeSpec::new(format!("c{}", dedicated + 1), id)
+            });
+        }
+        self
+    }
+
     /// Returns the sender and the receiver of each link between nodes of different sites.
     pub fn links_between_sites(&self) -> Vec<(&NodeSpec, &NodeSpec)> {
         let placed = || self.nodes.iter().filter(|node| node.rack.is_some());

@@ -1,6 +1,7 @@
 //! The file system and the clock that a node's process gets if the run has faults for them.
 
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 use std::{fs, io};
@@ -35,10 +36,11 @@ pub struct MachineSetup {
     pub has_clock: bool,
 }
 
-/// The file system and clock of one node. They outlive its processes.
+/// The file systems and clock of one node. They outlive its processes.
 #[derive(Default)]
 pub(super) struct Machine {
-    pub disk: Option<Arc<Disk>>,
+    /// By the path that each is mounted on.
+    pub disks: BTreeMap<PathBuf, Arc<Disk>>,
     pub clock: Option<Arc<Clock>>,
 }
 
@@ -63,17 +65,17 @@ impl MachineSetup {
             machine.clock = Some(Arc::new(Clock::create(dir)?));
         }
         if let (Some(config), Some(data)) = (&self.disk, data) {
-            fs::create_dir_all(&data.path)?;
-            require_inside(&data.path, dir)?;
             let config = DiskConfig {
                 seed: config.seed.wrapping_add_signed(id.into()),
                 ..config.clone()
             };
-            let disk = Disk::mount(disk_server()?, &data.path, &config);
-            machine.disk =
-                Some(Arc::new(disk.with_context(|| {
-                    format!("mounting {}", data.path.display())
-                })?));
+            for path in data.disk_paths() {
+                fs::create_dir_all(&path)?;
+                require_inside(&path, dir)?;
+                let disk = Disk::mount(disk_server()?, &path, &config);
+                let disk = disk.with_context(|| format!("mounting {}", path.display()))?;
+                machine.disks.insert(path, Arc::new(disk));
+            }
         }
         Ok(machine)
     }
@@ -98,7 +100,7 @@ pub(super) fn require_inside(data: &Path, node_dir: &Path) -> io::Result<()> {
 impl Machine {
     /// Empties `dir` except for the entries in `keep`. Returns the number of bytes removed.
     pub fn erase(&self, dir: &Path, keep: &[String]) -> io::Result<u64> {
-        match &self.disk {
+        match self.disks.get(dir) {
             Some(disk) => disk.wipe(keep).map_err(io::Error::other),
             None => disk::erase(dir, keep),
         }

@@ -10,15 +10,18 @@ mod machine;
 mod node_set;
 mod process;
 mod process_group;
+mod remote_tier;
 mod sites;
 mod supervisor;
 
 use std::any::Any;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use plimsoll_nemesis::faults::FileClass;
 
 pub use bounded_log::BoundedLog;
 pub use instances::{Instance, InstanceProcess, InstanceStatus, Instances, Launch, Pipes};
@@ -36,11 +39,26 @@ pub use supervisor::{Reaction, Supervisor};
 pub struct DataDir {
     /// The absolute path. A file system may be mounted on it, so the node must not rename it.
     pub path: PathBuf,
-    /// Globs for the files that `bit-flip` may corrupt, relative to `path`. Empty means all files.
+    /// The subdirectories of `path` that are on disks of their own. If there are none, `path` is the only disk.
+    pub disks: Vec<String>,
+    /// Globs for the files with records, which `bit-flip` and `truncate` may damage. They are relative to a
+    /// disk. Empty means all files.
     pub record_files: Vec<String>,
-    /// The entries of `path` that hold cluster metadata, which `wipe` keeps. If there are none, the
+    /// The same for the other classes of file.
+    pub other_files: BTreeMap<FileClass, Vec<String>>,
+    /// The entries of a disk that hold cluster metadata, which `wipe` keeps. If there are none, the
     /// node is [prepared](System::prepare) again after a wipe.
     pub metadata: Vec<String>,
+}
+
+impl DataDir {
+    /// Returns the absolute path of each disk.
+    pub fn disk_paths(&self) -> Vec<PathBuf> {
+        if self.disks.is_empty() {
+            return vec![self.path.clone()];
+        }
+        self.disks.iter().map(|disk| self.path.join(disk)).collect()
+    }
 }
 
 /// A system whose nodes run as local processes.
@@ -71,6 +89,12 @@ pub trait System: Send + Sync {
 
     /// Returns where the node stores its data. Storage faults are refused without it.
     fn data_dir(&self, _node: &NodeSpec) -> Option<DataDir> {
+        None
+    }
+
+    /// Returns the directory that all nodes use as their remote tier, if they have one. Faults can hit it
+    /// as the target `tier`.
+    fn remote_tier(&self) -> Option<PathBuf> {
         None
     }
 

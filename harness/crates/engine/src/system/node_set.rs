@@ -8,10 +8,12 @@ use std::time::Duration;
 
 use anyhow::Context;
 use plimsoll_checkers::history::events::NodeExit;
+use plimsoll_nemesis::faults::TargetRole;
 use plimsoll_nemesis::inject::{Target, Targets};
 use plimsoll_nemesis::lab::Lab;
 
 use super::process::Node;
+use super::remote_tier::RemoteTier;
 use super::{Instances, Layout, MachineSetup, Supervisor, System};
 
 const CONTAINER_POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -27,6 +29,8 @@ pub struct NodeSet {
     attached_exit: Option<Arc<OnceLock<String>>>,
     instances: Instances,
     machines: MachineSetup,
+    /// Present once the nodes have started, if they have a remote tier and the run has storage faults.
+    tier: Option<RemoteTier>,
 }
 
 impl NodeSet {
@@ -105,6 +109,7 @@ impl NodeSet {
             nodes: self.clone(),
             supervisor: None,
         };
+        running.nodes.tier = self.mount_tier()?;
         let nodes = &self.processes;
         std::thread::scope(|scope| {
             let prepare = |node| {
@@ -127,6 +132,16 @@ impl NodeSet {
         Ok(running)
     }
 
+    fn mount_tier(&self) -> anyhow::Result<Option<RemoteTier>> {
+        let first = self.processes.first();
+        let dir = first.and_then(|node| node.system().remote_tier());
+        let (Some(dir), Some(_)) = (dir, &self.machines.disk) else {
+            return Ok(None);
+        };
+        let nodes = self.processes.iter().map(Node::supervisor).cloned();
+        RemoteTier::mount(&dir, nodes.collect()).map(Some)
+    }
+
     /// Returns whether the nodes may keep running after the test, as attached containers do.
     pub fn is_attached(&self) -> bool {
         self.attached_exit.is_some()
@@ -137,7 +152,7 @@ impl NodeSet {
         self.is_attached() && self.containers.is_empty()
     }
 
-    /// Returns the nodes and instances as fault targets.
+    /// Returns the nodes, the instances and the remote tier as fault targets.
     pub fn targets(&self) -> Targets {
         let mut targets = Targets::new();
         for node in &self.processes {
@@ -148,6 +163,9 @@ impl NodeSet {
         }
         for instance in self.instances.iter() {
             targets.insert(instance.name().to_owned(), Box::new(instance.clone()));
+        }
+        if let Some(tier) = &self.tier {
+            targets.insert(TargetRole::TIER.to_owned(), Box::new(tier.clone()));
         }
         targets
     }

@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use plimsoll_nemesis::clock::Clock;
-use plimsoll_nemesis::faults::DataLoss;
-use plimsoll_nemesis::inject::{DataDestroyed, Erase, Storage, Target};
+use plimsoll_nemesis::faults::{DataLoss, FileClass};
+use plimsoll_nemesis::inject::{DataDestroyed, Erase, Storage, Target, disks_with_replica};
 use plimsoll_nemesis::lab::{Lab, Netns};
 
 use super::bounded_log::{self, BoundedLog};
@@ -245,32 +245,38 @@ impl Target for Node {
     }
 
     fn storage(&self) -> Option<Storage> {
-        Some(Storage {
-            disks: vec![lock(&self.inner).machine.disk.clone()?],
-            record_files: self.system.data_dir(&self.spec)?.record_files,
-        })
+        let disks = Vec::from_iter(lock(&self.inner).machine.disks.values().cloned());
+        let data = self.system.data_dir(&self.spec)?;
+        let mut files = data.other_files;
+        files.insert(FileClass::Records, data.record_files);
+        (!disks.is_empty()).then_some(Storage { disks, files })
     }
 
     fn clock(&self) -> Option<Arc<Clock>> {
         lock(&self.inner).machine.clock.clone()
     }
 
-    fn erase(&mut self, scope: Erase) -> io::Result<DataDestroyed> {
+    fn erase(&mut self, scope: Erase<'_>) -> io::Result<DataDestroyed> {
         let data = self
             .system
             .data_dir(&self.spec)
             .ok_or(io::ErrorKind::Unsupported)?;
-        require_inside(&data.path, self.dir().unwrap_or(&self.spec.dir))?;
-        let keep = match scope {
-            Erase::Records => data.metadata,
-            Erase::Disk => Vec::new(),
+        let (partitions, keep) = match scope {
+            Erase::Records(partitions) => (partitions, data.metadata.clone()),
+            Erase::Disk(partitions) => (partitions, Vec::new()),
             Erase::Container => return Err(io::ErrorKind::Unsupported.into()),
         };
-        let (bytes, spec) = {
-            let inner = lock(&self.inner);
-            (inner.machine.erase(&data.path, &keep)?, inner.spec.clone())
-        };
+        let contains = |disk: &PathBuf, name: &str| disk.join(name).try_exists();
+        let mut bytes = 0;
+        for disk in disks_with_replica(&data.disk_paths(), partitions, contains)? {
+            require_inside(&disk, self.dir().unwrap_or(&self.spec.dir))?;
+            bytes += lock(&self.inner).machine.erase(&disk, &keep)?;
+        }
         if keep.is_empty() {
+            let spec = NodeSpec {
+                has_lost_data: true,
+                ..lock(&self.inner).spec.clone()
+            };
             self.system.prepare(&spec, &self.layout).map_err(io_error)?;
         }
         Ok(DataDestroyed::erased(bytes))

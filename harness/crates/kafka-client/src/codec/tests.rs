@@ -36,8 +36,8 @@ fn in_every_version(request: &Request, message: &impl Encodable, check: impl Fn(
         // DescribeLogDirs version 0 must be encoded as the identical version 1.
         let encoder_version = version.max(i16::from(matches!(request, Request::LogDirs(_))));
         let mut frame = framed(message, encoder_version);
-        let has_both_encodings =
-            matches!(request, Request::Group(_) | Request::Bulk(_)) || key == Api::Metadata.key();
+        let has_both_encodings = matches!(request, Request::Group(_) | Request::Bulk(_))
+            || [Api::Metadata.key(), Api::ListOffsets.key()].contains(&key);
         if has_both_encodings && key.response_header_version(version) == 1 {
             frame.insert(4, 0); // The header's tagged fields.
         }

@@ -188,6 +188,8 @@ pub enum Request {
     LogEnds(Vec<i32>),
     /// Fetches the log start offset of one partition.
     LogStart(i32),
+    /// Fetches the first offsets that a leader or follower has on its own disk, and not only in the remote tier.
+    LocalStarts(Vec<i32>),
     /// Fetches the high watermarks of a leader or follower, given `(partition, fetch offset)` pairs.
     /// Fetching at the log end offset transfers no records.
     HighWatermarks(Vec<(i32, i64)>),

@@ -57,6 +57,20 @@ impl RecordFormat {
         self.keys.map(|keys| key_text(number, keys))
     }
 
+    /// Returns the most bytes that one record can take in a log, which is in a batch of its own.
+    pub fn stored_bytes_max(self) -> u64 {
+        // A batch's header has 61 bytes, and a record's up to 21. A key and a bare number have up to 20 each.
+        const OVERHEAD: u64 = 128;
+        // The keys and headers of varied records, or the frame of a codec.
+        const FURTHER_OVERHEAD: u64 = 896;
+        let size = u64::from(self.size.unwrap_or(0));
+        if self.variation.is_none() && self.compression == Compression::None {
+            return size + OVERHEAD;
+        }
+        // Compression can expand a value a little.
+        size * 5 / 4 + OVERHEAD + FURTHER_OVERHEAD
+    }
+
     /// Returns the contents of record `number`.
     pub fn record(self, number: i64) -> Record {
         let label = |seed| Label::new(number, self.size.unwrap_or(0), seed, self.keys);

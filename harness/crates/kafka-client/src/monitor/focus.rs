@@ -8,6 +8,8 @@ pub enum Focus {
     /// The run's topic, on a single broker that the run does not disturb. Once the topic has a
     /// leader, it is polled rarely, because many such runs can share the broker.
     SteadyTopic,
+    /// The run's topic, which has a remote tier.
+    TieredTopic,
     /// All topics.
     AllTopics,
 }

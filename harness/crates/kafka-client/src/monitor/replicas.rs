@@ -65,6 +65,8 @@ pub(super) struct ReplicaProbe {
     /// The partitions that the broker hosted at the last poll.
     known: Vec<i32>,
     dirs: LogDirs,
+    /// By partition, if the topic has a remote tier.
+    local_starts: BTreeMap<i32, i64>,
     focus: Focus,
     /// Whether the broker led all its partitions at the last poll, and had some.
     is_leading: bool,
@@ -82,6 +84,7 @@ impl Probe for ReplicaProbe {
             self.last_slow_poll = Some(Instant::now());
             self.poll_controller().await;
             self.poll_log_dirs().await;
+            self.poll_local_starts().await;
         }
     }
 
@@ -130,6 +133,7 @@ impl ReplicaProbe {
             last_slow_poll: None,
             known: Vec::new(),
             dirs: LogDirs::default(),
+            local_starts: BTreeMap::new(),
             focus,
             is_leading: false,
             fatal: None,
@@ -146,6 +150,7 @@ impl ReplicaProbe {
             leo: leo.get(&partition.partition).copied().unwrap_or(-1),
             hw: hw.get(&partition.partition).copied().unwrap_or(-1),
             bytes: bytes.get(&partition.partition).copied(),
+            local_start: self.local_starts.get(&partition.partition).copied(),
             ..self.replica(&self.shared.topic, partition)
         };
         let mut partitions = Vec::from_iter(hosted.iter().map(report));
@@ -177,6 +182,7 @@ impl ReplicaProbe {
             leo: -1,
             hw: -1,
             bytes: None,
+            local_start: None,
             isr: partition.isr.clone(),
             replicas: partition.replicas.clone(),
         }
@@ -286,6 +292,16 @@ impl ReplicaProbe {
         if let Some(Response::LogDirs(dirs)) = self.send(request).await {
             self.dirs = dirs;
         }
+    }
+
+    async fn poll_local_starts(&mut self) {
+        if self.focus != Focus::TieredTopic || self.known.is_empty() {
+            return;
+        }
+        self.local_starts = match self.send(Request::LocalStarts(self.known.clone())).await {
+            Some(Response::Offsets(offsets)) => offsets.into_iter().collect(),
+            _ => BTreeMap::new(),
+        };
     }
 
     /// Refreshes the active controller, which becomes unknown if the request fails. A broker

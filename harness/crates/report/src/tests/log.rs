@@ -77,6 +77,28 @@ fn a_violation_mentions_a_feature_that_the_broker_lacked() {
 }
 
 #[test]
+fn a_failed_restart_is_an_outage_only_after_damage_to_that_nodes_files() {
+    let unfinished = json!({"reason": "stopped at step 9"});
+    for (fault, node, is_unfinished, expected) in [
+        ("bit-flip", "n1", false, "OUTAGE, PERMITTED"),
+        ("bit-flip", "n1", true, "INCONCLUSIVE"),
+        ("bit-flip", "n2", false, "INCONCLUSIVE"),
+        ("io-error", "n1", false, "INCONCLUSIVE"),
+    ] {
+        let exit = json!({"node": "n1", "next": "gave-up", "cause": "corrupt log"});
+        let mut script =
+            Script::two_acks()
+                .fault(fault, node, 1000, 1500)
+                .nemesis(2000, "node-exit", exit);
+        if is_unfinished {
+            script = script.nemesis(2000, "scenario-incomplete", unfinished.clone());
+        }
+        let text = unwrapped(&log_report(&script.final_log(&[1, 2]).history()));
+        assert_contains(&text, &[expected, "n1 did not restart", "corrupt log"]);
+    }
+}
+
+#[test]
 fn a_failed_restart_claims_no_loss_only_after_a_final_read() {
     let headline = |script: Script| {
         let exit = json!({"node": "n1", "next": "gave-up", "cause": "corrupt log"});

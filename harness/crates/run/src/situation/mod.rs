@@ -54,6 +54,7 @@ situations! {
         PowerLoss: "a node lost power",
         DiskLoss: "a node lost its disk",
         Corruption: "stored records were corrupted",
+        OtherFileCorrupted: "another file was corrupted, such as an index or a checkpoint",
         SeveralNodesLostData: "a second node lost data before the first had recovered",
         DiskError: "a disk failed or was slow",
         ClockChange: "a node's clock jumped or drifted",
@@ -76,11 +77,19 @@ situations! {
     }
     "log,group,txn" {
         MixedVersions: "one node was upgraded while others kept their version",
+        LogDirFailed: "a broker kept running without one of its disks",
+        ReplicaMoved: "a replica moved to another disk of its broker",
+        TierDisturbed: "the remote tier failed or was slow",
+        VoterAdded: "a controller was added to the quorum",
+        VoterRemoved: "a controller was removed from the quorum",
+        VoterReplaced: "a controller rejoined the quorum with an empty disk",
     }
     "log,group" {
         RecordsExpired: "retention deleted records",
     }
     "log" {
+        ReadFromTier: "a broker served records that only the remote tier had",
+        RebuiltFromTier: "a replica fell so far behind that it skipped records in the remote tier",
         TopicRecreated: "a producer wrote to a topic that had been deleted and created again",
         PartitionAdded: "a producer wrote to a partition that had been added to its topic",
     }

@@ -11,6 +11,10 @@ use super::Situation;
 struct Replica {
     id: Option<i64>,
     log_end: Option<i64>,
+    /// The first offset on the node's own disk, if the topic has a remote tier.
+    local_start: Option<i64>,
+    /// The log end that came with `local_start`.
+    last_end: Option<i64>,
     /// The truncations since it last rejoined the ISR.
     truncations: u32,
 }
@@ -45,6 +49,10 @@ impl Replicas {
         self.is_led_by(nodes) && (self.has_one_in_sync() || has_shrunk)
     }
 
+    pub fn local_start(&self, node: &str) -> Option<i64> {
+        self.by_node.get(node)?.local_start
+    }
+
     pub fn count(&self) -> usize {
         self.by_node.len()
     }
@@ -75,6 +83,7 @@ impl Replicas {
     ) {
         let replica = self.by_node.entry(poll.node.clone()).or_default();
         replica.id = poll.id;
+        replica.observe_local_start(report, reached);
         if let Some(end) = report.log_end {
             let is_follower =
                 !report.is_leader() && report.leader_id.is_some() && report.leader_id != poll.id;
@@ -146,6 +155,18 @@ fn observe_successor(last: &Leadership, leader: Option<i64>, reached: &mut BTree
 }
 
 impl Replica {
+    /// A log that starts beyond its former end was not fetched, but started anew where the tier ends.
+    fn observe_local_start(&mut self, report: &ReplicaPoll, reached: &mut BTreeSet<Situation>) {
+        let Some(start) = report.local_start else {
+            return;
+        };
+        self.local_start = Some(start);
+        if self.last_end.is_some_and(|end| end < start) {
+            reached.insert(Situation::RebuiltFromTier);
+        }
+        self.last_end = report.log_end.or(self.last_end);
+    }
+
     fn observe_log_end(&mut self, end: i64, is_follower: bool, reached: &mut BTreeSet<Situation>) {
         if self.log_end.replace(end) > Some(end) && is_follower {
             self.truncations += 1;

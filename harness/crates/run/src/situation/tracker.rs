@@ -67,6 +67,7 @@ impl Tracker {
             RecordsExpired,
             op.reads.iter().any(|(_, read)| read.log_start > 0),
         );
+        self.reach(ReadFromTier, self.has_read_from_tier(op));
         self.reached.extend(match (op.f.as_str(), op.kind) {
             (_, OpType::Invoke) => None,
             ("send" | "write" | "cas" | "add", OpType::Info) => Some(UnknownOutcome),
@@ -78,6 +79,20 @@ impl Tracker {
             (txn::FENCE, OpType::Ok) => Some(ProducerFenced),
             _ => None,
         });
+    }
+
+    fn has_read_from_tier(&self, op: &Op) -> bool {
+        let (Some(node), OpType::Ok) = (&op.node, op.kind) else {
+            return false;
+        };
+        // A fetch that has waited too long for the tier succeeds without records.
+        let has_records = op.value.polled().is_some_and(|records| !records.is_empty());
+        has_records
+            && op.reads.iter().any(|(key, read)| {
+                let partition = self.partitions.get(&**key);
+                let local_start = partition.and_then(|partition| partition.local_start(node));
+                Some(read.from) < local_start
+            })
     }
 
     fn pipeline(&mut self, op: &Op) {
@@ -117,6 +132,7 @@ impl Tracker {
                 previous.is_some_and(|before| before != id),
             );
         }
+        self.reach(LogDirFailed, !poll.failed_dirs.is_empty());
         for replica in &poll.partitions {
             let partition = self.partitions.entry(replica.key.clone()).or_default();
             partition.observe(&poll, replica, time_ns, &mut self.reached);
@@ -142,6 +158,12 @@ impl Tracker {
             (Some(FaultAction::ForceElection), _) => Some(ForcedElection),
             (Some(FaultAction::Upgrade), _) => (self.nodes.len() > 1).then_some(MixedVersions),
             (Some(FaultAction::CorruptRecords), _) => Some(Corruption),
+            (Some(FaultAction::CorruptFile), _) => Some(OtherFileCorrupted),
+            (Some(FaultAction::DisturbTier), _) => Some(TierDisturbed),
+            (Some(FaultAction::MoveReplicas), _) => Some(ReplicaMoved),
+            (Some(FaultAction::AddVoter), _) => Some(VoterAdded),
+            (Some(FaultAction::RemoveVoter), _) => Some(VoterRemoved),
+            (Some(FaultAction::ReplaceVoter), _) => Some(VoterReplaced),
             (_, FaultEffect::Disk) => Some(DiskError),
             (_, FaultEffect::Clock) => Some(ClockChange),
             _ => None,
@@ -158,7 +180,7 @@ impl Tracker {
             self.reach(PowerLoss, loss == DataLoss::Unsynced);
             self.reach(
                 DiskLoss,
-                loss == DataLoss::Any && action != Some(FaultAction::CorruptRecords),
+                loss == DataLoss::Any && effect != FaultEffect::Disk,
             );
             self.lose_data(&fault.targets);
         }

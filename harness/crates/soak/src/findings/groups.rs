@@ -15,6 +15,7 @@ use std::sync::Arc;
 use plimsoll_run::InjectedFaults;
 
 use super::{FindingGroup, Standing};
+use crate::broker_log::LineKind;
 use crate::evidence::{Identity, Known, Triage};
 use crate::losses::LossTally;
 use crate::record::TriageRecord;
@@ -29,6 +30,8 @@ const REPORTED_RUNS_MAX: u64 = 3;
 pub struct FindingGroups {
     candidates: Vec<FindingGroup>,
     groups: Vec<FindingGroup>,
+    /// The kinds of line that the brokers have logged in healthy runs.
+    pub usual_lines: BTreeSet<LineKind>,
 }
 
 impl FindingGroups {
@@ -101,6 +104,7 @@ impl FindingGroups {
 
     /// Adds a run to the finding of each bug that it shows.
     pub fn add_run(&mut self, record: &SoakRun) {
+        self.usual_lines.extend(&record.usual_lines);
         if record.signatures.is_empty() {
             return;
         }

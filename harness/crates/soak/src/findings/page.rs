@@ -1,5 +1,6 @@
 //! Writes a page and a scenario file for each finding. The page is for the component's maintainer.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use plimsoll_checkers::CauseKind;
@@ -15,6 +16,7 @@ use plimsoll_spec::options::{Key, Setting, shell_quote};
 use plimsoll_spec::scenario::Scenario;
 
 use super::{FindingGroup, FindingGroups, wording};
+use crate::broker_log::{LineKind, keep_unusual};
 use crate::evidence::{Evidence, ReplayResult, ReplayTarget, Triage};
 use crate::manifest::{SoakDir, SoakManifest};
 use crate::signature::signature_list;
@@ -23,6 +25,7 @@ use plimsoll_driver::entries;
 const TRACK_RECORD: &str = "docs/reference/track-record.md";
 const NO_FAULT: &str = "No fault is needed: none happened in a run that showed it. The clients may still leave, stall, abort or be fenced, as the settings \"churn\" and \"txn faults\" say.";
 const PERMITTED: &str = "The settings permit this loss, so it is not a violation.";
+const BROKER_LINES_MAX: usize = 25;
 /// The subdirectory of a soak that has the pages.
 const DIRECTORY: &str = "findings";
 
@@ -91,6 +94,7 @@ struct Page<'a> {
     scenario: Option<&'a Scenario>,
     manifest: &'a SoakManifest,
     soak_dir: &'a Path,
+    usual_lines: &'a BTreeSet<LineKind>,
 }
 
 impl Page<'_> {
@@ -126,6 +130,7 @@ impl Page<'_> {
             Section::new("Requests and responses", self.requests()),
             Section::new("Client settings", self.client_settings()),
             Section::new("Client log", self.client_log()),
+            Section::new("Broker logs", self.broker_logs()),
             Section::new(first_run, self.first_run()),
             Section::new("Steps to reproduce", self.steps()),
             Section::new("Settings of the test", self.settings()),
@@ -326,6 +331,23 @@ impl Page<'_> {
         ]
     }
 
+    fn broker_logs(&self) -> Vec<Block> {
+        let stored = self.evidence.broker_logs.get(&self.finding.signature);
+        let mut lines = stored.cloned().unwrap_or_default();
+        keep_unusual(&mut lines, self.usual_lines, BROKER_LINES_MAX);
+        let lines = lines.iter().map(|line| {
+            let seconds = line.time_ms as f64 / 1000.0;
+            let (node, count) = (&line.node, count(line.count));
+            format!("{seconds:>6.1} s  {node}  {count:>4}x  {}", line.text)
+        });
+        let caption = if self.usual_lines.is_empty() {
+            "Some lines near the violation. The soak has had no healthy run to compare them with"
+        } else {
+            "The lines near the violation that no healthy run has: the first of each kind, and how often it occurred"
+        };
+        vec![Block::Listing(caption.to_owned(), join(lines, "\n"))]
+    }
+
     fn first_run(&self) -> Vec<Block> {
         let sentences = self
             .evidence
@@ -423,6 +445,7 @@ pub fn write_pages(findings: &FindingGroups, dir: &SoakDir) -> anyhow::Result<()
             scenario: scenario.as_ref(),
             manifest: &dir.manifest,
             soak_dir: dir.path(),
+            usual_lines: &findings.usual_lines,
         };
         let document = page.document();
         dir.write(&finding.file("md"), &render::markdown(&document))?;
@@ -460,6 +483,10 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
         "decision": "3 records were lost.",
         "client_log": log("unrelated line"),
         "cited_logs": {CRASH: log("own line"), "other.group.unclassified": log("unrelated line")},
+        "broker_logs": {CRASH: [
+            {"kind": 1, "node": "n1", "time_ms": 1000, "count": 1, "text": "unrelated election"},
+            {"kind": 2, "node": "n2", "time_ms": 2500, "count": 3, "text": "no leader endpoint"},
+        ]},
         "last_lines": {CRASH: "assert: subscription"},
     });
     let evidence: Evidence = serde_json::from_value(evidence).unwrap();
@@ -477,6 +504,10 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
         evidence: Some(evidence.clone()),
         ..SoakRun::default()
     });
+    findings.add_run(&SoakRun {
+        usual_lines: serde_json::from_value(json!([1])).unwrap(),
+        ..SoakRun::default()
+    });
     let page = Page {
         finding: findings.iter().next().unwrap(),
         evidence: &evidence,
@@ -484,6 +515,7 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
         scenario: None,
         manifest: &crate::manifest::tests::manifest(),
         soak_dir: Path::new(""),
+        usual_lines: &findings.usual_lines,
     };
     let text = render::markdown(&page.document());
     for expected in [
@@ -491,6 +523,7 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
         "**System:** Apache Kafka 4.4.0. The client library is confluent-kafka 2.10.0.\n",
         "```text\nassert: subscription\n",
         "2x  own line\n",
+        "2.5 s  n2     3x  no leader endpoint\n",
         "A Fetch request was rejected.",
         "**unsubscribe**",
         "3 records were lost.",
@@ -543,6 +576,7 @@ fn the_page_of_a_permitted_loss_has_the_decision_and_no_violations() {
         scenario: None,
         manifest: &crate::manifest::tests::manifest(),
         soak_dir: Path::new(""),
+        usual_lines: &findings.usual_lines,
     };
     let text = render::markdown(&page.document());
     for expected in [

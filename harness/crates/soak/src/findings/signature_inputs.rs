@@ -15,8 +15,9 @@ use crate::signature::{Signature, SuspectLibrary};
 use crate::soak_run::SoakRun;
 
 /// The kinds of damage to storage and the situations that show them, the worst first.
-const DAMAGE: [(Situation, Damage); 4] = [
+const DAMAGE: [(Situation, Damage); 5] = [
     (Situation::Corruption, Damage::Corruption),
+    (Situation::OtherFileCorrupted, Damage::Corruption),
     (Situation::DiskLoss, Damage::DiskLoss),
     (Situation::DiskError, Damage::DiskError),
     (Situation::PowerLoss, Damage::PowerLoss),

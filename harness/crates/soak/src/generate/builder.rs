@@ -6,8 +6,8 @@
 use plimsoll_clusters::capabilities;
 use plimsoll_nemesis::faults::GrudgeShape::{IsolateEach, IsolateOne, OneWay, OneWayDeaf};
 use plimsoll_nemesis::faults::{
-    Fault, FaultKind, Impairment, ImpairmentFault, Kill, KillMode, Partition, Plane, RequestFault,
-    TargetRole, TargetSelector,
+    Fault, FaultKind, FileClass, Impairment, ImpairmentFault, Kill, KillMode, Partition, Plane,
+    RequestFault, TargetRole, TargetSelector,
 };
 use plimsoll_nemesis::schedule::script::Span::{Millis, PercentOfLag, PercentOfSession};
 use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, Span, Step, Wait};
@@ -356,6 +356,19 @@ impl<'a> Builder<'a> {
         let fault = Injected { name, target, kind };
         self.active.push(fault.clone());
         fault
+    }
+
+    /// Injects a fault that damages a file of `class`.
+    pub(crate) fn damage(&mut self, kind: Failure, class: FileClass, target: Target) -> Injected {
+        let injected = self.inject(kind, target);
+        if let Some(Action::Inject {
+            fault: Fault::Custom(fault),
+            ..
+        }) = self.part.steps.last_mut().map(|step| &mut step.action)
+        {
+            fault.file = Some(class);
+        }
+        injected
     }
 
     /// Injects an ordinary fault.

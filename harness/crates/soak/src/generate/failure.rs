@@ -62,6 +62,7 @@ pub(crate) enum Target {
     Controller,
     Coordinator,
     App,
+    Tier,
     All,
 }
 
@@ -76,6 +77,7 @@ impl Target {
             Self::Controller => TargetRole::Controller,
             Self::Coordinator => TargetRole::Coordinator,
             Self::App => TargetRole::App,
+            Self::Tier => TargetRole::Tier,
             Self::All => TargetRole::All,
         }
     }

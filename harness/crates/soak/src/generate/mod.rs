@@ -17,8 +17,10 @@ mod failure;
 mod follower;
 mod nodes;
 mod profile;
+mod quorum;
 mod requests;
 mod search_state;
+mod storage;
 mod subject;
 #[cfg(test)]
 mod tests;
@@ -297,11 +299,7 @@ fn next_part(profile: &Profile, plan: &Plan, mut builder: Builder<'_>) -> Option
     let state = builder.state;
     let mut parts = Vec::new();
     while parts.len() < ALTERNATIVES {
-        let opening = if plan.parts.is_empty() {
-            profile.opening.as_ref()
-        } else {
-            None
-        };
+        let opening = profile.opening.get(plan.parts.len());
         let template = opening.or(profile.templates.choose(builder.rng))?;
         parts.push(builder.build(*template, plan.parts.is_empty()));
     }

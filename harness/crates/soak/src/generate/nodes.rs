@@ -28,7 +28,7 @@ fn leave_isr(b: &mut Builder<'_>, kind: Failure, follower: Target) -> Injected {
 }
 
 /// Takes a follower out of the ISR with a random fault.
-fn fall_behind(b: &mut Builder<'_>, follower: Target) -> Injected {
+pub(super) fn fall_behind(b: &mut Builder<'_>, follower: Target) -> Injected {
     let kind = absence_kind(b);
     leave_isr(b, kind, follower)
 }

@@ -11,7 +11,7 @@ use plimsoll_spec::options::Overrides;
 use super::builder::StepTemplate;
 use super::failure::Failure;
 use super::search_state::SearchState;
-use super::{clients, coordinators, nodes};
+use super::{clients, coordinators, nodes, quorum, storage};
 
 /// The library for groups and transactions if the user names none. It is the one that Kafka's authors test.
 pub(crate) const DEFAULT_CLIENT: &str = "client=java";
@@ -35,8 +35,10 @@ pub(crate) struct Profile {
     /// The kinds of fault that only this profile has.
     pub own_kinds: fn() -> Vec<FaultKind>,
     pub templates: &'static [StepTemplate],
-    /// The template of the first part, if it is always the same.
-    pub opening: Option<StepTemplate>,
+    /// The templates of the first parts, if those are always the same.
+    pub opening: &'static [StepTemplate],
+    /// Whether the system must have files of other classes than its records.
+    pub needs_other_files: bool,
     part_counts: PartCounts,
     pub weights: Weights,
 }
@@ -110,7 +112,8 @@ const NODE_FAULTS: Profile = Profile {
         nodes::outage_in_turn,
         nodes::walk,
     ],
-    opening: None,
+    opening: &[],
+    needs_other_files: false,
     part_counts: PartCounts {
         quick_start: 2,
         slow_start: 3,
@@ -153,7 +156,7 @@ const BLACKOUT: Profile = Profile {
         SEGMENTS,
     ],
     templates: &[nodes::outage, nodes::walk],
-    opening: Some(nodes::blackout),
+    opening: &[nodes::blackout],
     part_counts: PartCounts {
         quick_start: 2,
         slow_start: 2,
@@ -190,7 +193,8 @@ const TRANSACTIONS: Profile = Profile {
         coordinators::handovers,
         nodes::outage,
     ],
-    opening: None,
+    opening: &[],
+    needs_other_files: false,
     part_counts: PartCounts {
         quick_start: 3,
         slow_start: 3,
@@ -202,7 +206,153 @@ const TRANSACTIONS: Profile = Profile {
     },
 };
 
-pub(crate) static PROFILES: [Profile; 13] = [
+/// What the profiles of Kafka's storage and quorum have in common.
+const KAFKA_FEATURE: Profile = Profile {
+    part_counts: PartCounts {
+        quick_start: 2,
+        slow_start: 3,
+        slow_start_later: 5,
+    },
+    weights: Weights {
+        for_system: 2,
+        for_client: 0,
+    },
+    ..NODE_FAULTS
+};
+
+const TIERED_STORAGE: Profile = Profile {
+    name: "tiered storage",
+    requires: "tiered-storage=true",
+    settings: &[
+        &["partitions=1", "partitions=3"],
+        RATE,
+        FEW_CLIENTS,
+        PLACEMENT,
+        CONTROLLERS,
+        RETRIES,
+        &["record-size=1KiB"],
+        // The retention deletes from the tier alone, from both tiers at once, or by time.
+        &[
+            "",
+            "topic-config=retention.bytes=1000000",
+            "topic-config=retention.bytes=2000000,local.retention.ms=-2",
+            "topic-config=retention.ms=20000",
+        ],
+        &[
+            "",
+            "",
+            "log-dirs=2",
+            "acks=1 min-insync=1 unclean-elections=true",
+        ],
+    ],
+    own_kinds: || vec![FaultKind::IoError, FaultKind::SlowDisk],
+    templates: &[
+        storage::rebuild,
+        storage::rebuild_without_tier,
+        storage::tier_outage,
+        nodes::failovers,
+        nodes::comeback,
+        nodes::outage,
+    ],
+    opening: &[storage::rebuild_without_tier],
+    ..KAFKA_FEATURE
+};
+
+const LOG_DIRECTORIES: Profile = Profile {
+    name: "log directories",
+    requires: "log-dirs=2",
+    settings: &[
+        &["partitions=2", "partitions=1"],
+        RATE,
+        FEW_CLIENTS,
+        PLACEMENT,
+        CONTROLLERS,
+        RETRIES,
+        SEGMENTS,
+        // With one batch in each fetch, a move lasts long enough for a fault to hit it.
+        &["broker-config=replica.fetch.max.bytes=1", ""],
+    ],
+    own_kinds: || vec![FaultKind::IoError, FaultKind::DiskFull, FaultKind::Wipe],
+    templates: &[
+        storage::disk_failure,
+        storage::disk_failure,
+        storage::disk_maintenance,
+        storage::disk_maintenance,
+        nodes::last_replica,
+    ],
+    opening: &[storage::first_disk_failure, storage::replica_move],
+    ..KAFKA_FEATURE
+};
+
+const DYNAMIC_QUORUM: Profile = Profile {
+    name: "dynamic quorum",
+    requires: "dynamic-quorum=true",
+    settings: &[
+        ONE_PARTITION,
+        RATE,
+        FEW_CLIENTS,
+        PLACEMENT,
+        &[
+            "",
+            "nodes=2 controllers=3 replication-factor=2 min-insync=1",
+        ],
+        // A new voter then starts from a snapshot, and not from the start of the log.
+        &[
+            "",
+            "broker-config=metadata.log.max.snapshot.interval.ms=3000,metadata.log.segment.ms=3000,metadata.max.retention.ms=3000",
+        ],
+    ],
+    own_kinds: || vec![FaultKind::Operation(OperationKind::AddController)],
+    templates: &[
+        quorum::handover,
+        quorum::replacement,
+        nodes::outage,
+        nodes::failovers,
+    ],
+    opening: &[quorum::replacement, quorum::handover],
+    part_counts: PartCounts {
+        quick_start: 2,
+        slow_start: 3,
+        slow_start_later: 4,
+    },
+    weights: Weights {
+        for_system: 1,
+        for_client: 0,
+    },
+    ..KAFKA_FEATURE
+};
+
+const DAMAGED_FILES: Profile = Profile {
+    name: "damaged files",
+    // An index has an entry for every 4 KiB, and only an idempotent producer is in a snapshot.
+    settings: &[
+        ONE_PARTITION,
+        RATE,
+        FEW_CLIENTS,
+        PLACEMENT,
+        &["record-size=1KiB"],
+        &["idempotent=true retries=20"],
+        &["topic-config=segment.ms=1000", ""],
+    ],
+    own_kinds: || vec![FaultKind::BitFlip, FaultKind::Truncate],
+    templates: &[storage::damaged_file],
+    needs_other_files: true,
+    ..KAFKA_FEATURE
+};
+
+const DAMAGED_TRANSACTIONS: Profile = Profile {
+    name: "damaged transactions",
+    workload: "txn",
+    settings: &[RATE, &["app-instances=1"], &["txn-faults=abort"], SEGMENTS],
+    templates: &[storage::damaged_state],
+    weights: Weights {
+        for_system: 1,
+        for_client: 0,
+    },
+    ..DAMAGED_FILES
+};
+
+pub(crate) static PROFILES: [Profile; 18] = [
     NODE_FAULTS,
     // Logs diverge the most here, so it tests truncation harder than any other profile.
     Profile {
@@ -221,7 +371,7 @@ pub(crate) static PROFILES: [Profile; 13] = [
             FETCHES,
             LAG_TIME,
         ],
-        opening: Some(nodes::comeback),
+        opening: &[nodes::comeback],
         part_counts: PartCounts {
             quick_start: 2,
             slow_start: 2,
@@ -408,6 +558,11 @@ pub(crate) static PROFILES: [Profile; 13] = [
         },
         ..TRANSACTIONS
     },
+    TIERED_STORAGE,
+    LOG_DIRECTORIES,
+    DYNAMIC_QUORUM,
+    DAMAGED_FILES,
+    DAMAGED_TRANSACTIONS,
 ];
 
 // Seeds depend on the order of the next three lists.

@@ -72,6 +72,8 @@ pub(crate) struct Subject {
     pub options: Options,
     is_discovered: bool,
     has_leaders: bool,
+    /// Whether the nodes are known to have files of other classes than their records.
+    has_other_files: bool,
     /// What the user's library says that it supports, if it was asked.
     pub library: Option<Ready>,
     /// The result of adding settings to the given options, by their flags.
@@ -87,6 +89,8 @@ impl Subject {
             given: given.clone(),
             is_discovered: capabilities(&options).is_discovered,
             has_leaders: options.has_leaders(&description) && !given.iter().any(Setting::is_custom),
+            has_other_files: !description.other_files.is_empty()
+                || options.system.compose_file().is_some(),
             options,
             library: None,
             resolved: BTreeMap::new(),
@@ -133,6 +137,9 @@ impl Subject {
                 self.names_client() && self.options.system.properties.can_be_simulated
             }
             Setting::BrokerConfig(_) => self.is_apache_kafka() || moves_to_kafka,
+            Setting::TieredStorage(_) => kafka_is_at_least(&self.options, (3, 6)),
+            Setting::LogDirs(_) => kafka_is_at_least(&self.options, (3, 7)),
+            Setting::DynamicQuorum(_) => kafka_is_at_least(&self.options, (3, 9)),
             // Larger records would only slow the simulator down.
             Setting::RecordSize(_) => !capabilities(&self.options).has_virtual_time,
             // Two cores do not carry five JVMs.
@@ -243,6 +250,9 @@ impl Subject {
 
     /// Returns the settings that select the workload of `profile`, if the system can run it.
     pub(crate) fn base(&mut self, profile: &Profile) -> Option<Overrides> {
+        if profile.needs_other_files && !self.has_other_files {
+            return None;
+        }
         let mut settings = self.workload_settings(profile.workload)?;
         if !profile.requires.is_empty() {
             settings = self.vary(&settings, profile.requires)?;
@@ -378,6 +388,9 @@ impl Subject {
 
     /// Returns a clause that says why `profile` has no [base](Self::base).
     fn why_unsupported(&mut self, profile: &Profile) -> String {
+        if profile.needs_other_files && !self.has_other_files {
+            return "the system's description names no files other than its records".to_owned();
+        }
         let Some(settings) = self.workload_settings(profile.workload) else {
             return self.why_not_workload(profile.workload);
         };

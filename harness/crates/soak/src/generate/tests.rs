@@ -81,7 +81,7 @@ fn every_scenario_is_valid_for_its_system() {
         ),
         (
             "system=kafka",
-            "blackout,compaction,disk,fsync,gray failure,group,maintenance,power,producer,replication,transactions,unclean elections",
+            "blackout,compaction,damaged files,damaged transactions,disk,dynamic quorum,fsync,gray failure,group,log directories,maintenance,power,producer,replication,tiered storage,transactions,unclean elections",
         ),
         (
             "system=kafka workload=txn client=sarama",
@@ -89,7 +89,7 @@ fn every_scenario_is_valid_for_its_system() {
         ),
         (
             "system=compose:a.yml",
-            "blackout,compaction,disk,gray failure,group,power,producer,replication,transactions",
+            "blackout,compaction,damaged files,damaged transactions,disk,gray failure,group,power,producer,replication,transactions",
         ),
         (
             "system=nats",

@@ -4,6 +4,8 @@
 pub const MIN_INSYNC: &str = "min.insync.replicas";
 /// Whether a replica outside the ISR may become leader.
 pub const UNCLEAN_ELECTIONS: &str = "unclean.leader.election.enable";
+/// Whether a topic has a remote tier (KIP-405).
+pub const REMOTE_STORAGE: &str = "remote.storage.enable";
 /// Broker session timeout in KRaft mode.
 pub const BROKER_SESSION: &str = "broker.session.timeout.ms";
 /// Broker session timeout in ZooKeeper mode.

@@ -54,6 +54,12 @@ declare_options! {
         Sites sites: Sites => "sites", Sites::from_str, value("N|SITE=NODES,...").word_or_pairs().generic().tuning();
         /// One-way delay between nodes of different sites, such as 20ms. Clients are not delayed
         SiteLatency site_latency: Duration = "0s" => "site-latency", parse::site_latency, value("TIME").generic().tuning();
+        /// Number of log directories of each Kafka broker, each on a disk of its own
+        LogDirs log_dirs: u16 = "1" => "log-dirs", number::<u16>(1..=8), value("N").tuning();
+        /// Give Kafka a remote tier (KIP-405), to which the topic's segments move within seconds
+        TieredStorage tiered_storage: bool = "false" => "tiered-storage", boolean, switch().tuning();
+        /// Give Kafka a quorum whose controllers can be added and removed (KIP-853)
+        DynamicQuorum dynamic_quorum: bool = "false" => "dynamic-quorum", boolean, switch().tuning();
         /// How nodes are kept apart. With namespaces, each has a network of its own, which does not require
         /// root. With none, they are plain processes, and network faults are not possible
         Isolation isolation: Isolation = "namespaces"

@@ -3,7 +3,7 @@
 
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_nemesis::schedule::Timers;
-use plimsoll_systems::{Description, Protocol};
+use plimsoll_systems::{Description, Protocol, Topology};
 use plimsoll_workloads::clients::registers::StoreProtocol;
 use plimsoll_workloads::{DataType, PipelineKind, WorkloadChoice};
 
@@ -20,6 +20,15 @@ impl Options {
     pub fn min_insync(&self) -> u16 {
         self.min_insync
             .unwrap_or_else(|| self.replication_factor.min(2))
+    }
+
+    /// Returns the disks, tiers and quorum of a cluster that plimsoll configures.
+    pub fn topology(&self) -> Topology {
+        Topology {
+            log_dirs: self.log_dirs,
+            has_remote_tier: self.tiered_storage,
+            has_dynamic_quorum: self.dynamic_quorum,
+        }
     }
 
     /// Returns whether the links between sites are delayed.

@@ -15,12 +15,16 @@ pub const STRICT_REQUIRES_ACKS: &str = "--strict checks for lost acknowledged re
     acknowledges none; use acks=1 or all, or remove --strict (the report still counts missing records)";
 
 const BUILT_IN_ONLY: &str = "applies only to the built-in broker; remove --system";
+const KRAFT_ONLY: &str = "applies only to Apache Kafka in KRaft mode; use --system kafka";
 /// The options that a system refuses unless they are among its own, each with the reason.
-const SYSTEM_OPTIONS: [(Key, &str); 4] = [
+const SYSTEM_OPTIONS: [(Key, &str); 7] = [
     (Key::Bug, BUILT_IN_ONLY),
     (Key::ReplicaLagMaxMessages, BUILT_IN_ONLY),
     (Key::Mode, BUILT_IN_ONLY),
     (Key::Elr, "applies only to the built-in broker and Kafka"),
+    (Key::LogDirs, KRAFT_ONLY),
+    (Key::TieredStorage, KRAFT_ONLY),
+    (Key::DynamicQuorum, KRAFT_ONLY),
 ];
 
 /// Numbers such as `delegation.token.max.lifetime.ms` and provider references (KIP-297) reveal nothing.

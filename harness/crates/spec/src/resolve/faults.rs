@@ -77,6 +77,11 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
             kind.name()
         ));
     }
+    let mut planned = faults.0.iter();
+    if let Some(problem) = planned.find_map(|(kind, role)| topology_conflict(options, *kind, role))
+    {
+        return Some(problem);
+    }
     let is_internal = matches!(options.fault_plane, Plane::Replication | Plane::Controller);
     let upgrades = faults.contains(FaultKind::Operation(OperationKind::Upgrade));
     let steps = spec.scenario().map(|scenario| flatten(&scenario.steps));
@@ -89,12 +94,33 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
         "request faults require --workload log, app, group or txn"
     } else if idles && !workload.uses_topics {
         "an `idle` step requires --workload log, app, group or txn"
+    } else if spec.scenario().is_some_and(Scenario::awaits_offload) && !options.tiered_storage {
+        "the scenario's wait for `offloaded` requires --set tiered-storage"
     } else if options.upgrade_to.is_some() && !upgrades {
         "`upgrade-to` requires a scenario with an upgrade step, such as rolling-upgrade"
     } else {
         return None;
     };
     Some(problem.to_owned())
+}
+
+/// Returns a message if a fault on `role` needs disks, a tier or a quorum that the cluster lacks.
+fn topology_conflict(options: &Options, kind: FaultKind, role: &TargetRole) -> Option<String> {
+    let name = kind.name();
+    if *role == TargetRole::Tier && !kind.suits_tier() {
+        return Some(format!(
+            "{name} cannot hit the tier; use io-error, disk-full or slow-disk"
+        ));
+    }
+    let setting = match kind {
+        FaultKind::Operation(OperationKind::MoveReplicas) if options.log_dirs < 2 => "log-dirs=2",
+        FaultKind::Operation(kind) if kind.changes_voters() && !options.dynamic_quorum => {
+            "dynamic-quorum"
+        }
+        _ if *role == TargetRole::Tier && !options.tiered_storage => "tiered-storage",
+        _ => return None,
+    };
+    Some(format!("the scenario's {name} requires --set {setting}"))
 }
 
 /// Returns a message if the steps that control the clients do not fit the workload.

@@ -181,7 +181,7 @@ fn target_error(selector: &TargetSelector, bounds: &RunBounds) -> Option<String>
         {
             Some(format!(
                 "targets the unknown node {name}; use {}, or one of the roles random, leader, \
-             controller, followers, follower-N, all, broker, rack, rack:NAME, coordinator, app",
+             controller, followers, follower-N, all, broker, rack, rack:NAME, coordinator, app, tier",
                 [&nodes[..], &bounds.instances].concat().join(", ")
             ))
         }

@@ -2,8 +2,8 @@
 
 use plimsoll_engine::duration::parse_duration;
 use plimsoll_nemesis::faults::{
-    ErrorCode, Fault, FaultKind, GrudgeShape, Impairment, ImpairmentFault, Kill, KillMode,
-    Partition, Plane, TargetRole, TargetSelector, Trigger, TriggerEvent,
+    CustomFault, ErrorCode, Fault, FaultKind, FileClass, GrudgeShape, Impairment, ImpairmentFault,
+    Kill, KillMode, Partition, Plane, TargetRole, TargetSelector, Trigger, TriggerEvent,
 };
 use serde::Deserialize;
 
@@ -17,6 +17,8 @@ pub(super) struct RawFault {
     /// A partition number, or a name such as `log-0`.
     partition: Option<toml::Value>,
     how: Option<KillMode>,
+    /// The class of the file that a bit flip or a truncation damages.
+    file: Option<FileClass>,
     shape: Option<GrudgeShape>,
     plane: Option<Plane>,
     /// The strength of a packet fault, such as `100ms/20ms` or `5%`.
@@ -87,6 +89,7 @@ pub(super) fn target(name: &str) -> TargetRole {
         "coordinator" => TargetRole::Coordinator,
         "app" => TargetRole::App,
         "rack" => TargetRole::Rack,
+        TargetRole::TIER => TargetRole::Tier,
         _ => TargetRole::Node(name.to_owned()),
     }
 }
@@ -129,6 +132,12 @@ pub(super) fn fault(raw: RawFault) -> Result<Fault, StepError> {
             kinds: "kill",
         });
     }
+    if raw.file.is_some() && !kind.damages_file() {
+        return Err(StepError::MisplacedKey {
+            key: "file",
+            kinds: "bit-flip and truncate",
+        });
+    }
     if (raw.shape.is_some() || raw.plane.is_some()) && !is_network_fault {
         return Err(StepError::invalid(
             "`shape` and `plane` apply only to network faults",
@@ -167,6 +176,11 @@ pub(super) fn fault(raw: RawFault) -> Result<Fault, StepError> {
             })
         }
         FaultKind::Request(action) => Fault::Request(raw.request_fault(action, selector)?.into()),
+        kind if kind.damages_file() => Fault::Custom(CustomFault {
+            kind,
+            selector,
+            file: raw.file,
+        }),
         kind if !kind.is_impairment() => {
             Fault::on_nodes(kind, selector).ok_or(StepError::missing_key("this fault", "shape"))?
         }

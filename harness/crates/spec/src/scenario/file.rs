@@ -139,6 +139,13 @@ impl Scenario {
         })
     }
 
+    /// Returns whether a step waits for records to move to the remote tier.
+    pub fn awaits_offload(&self) -> bool {
+        flatten(&self.steps).iter().any(|step| {
+            matches!(&step.action, Action::Wait(wait) if wait.condition == Condition::Offloaded)
+        })
+    }
+
     /// Returns whether a step acts on a mirror or waits for one.
     pub(crate) fn needs_mirror(&self) -> bool {
         flatten(&self.steps).iter().any(|step| match &step.action {

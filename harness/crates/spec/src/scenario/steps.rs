@@ -39,7 +39,7 @@ pub(super) const ACTIONS: [&str; 18] = [
 ];
 const CONDITIONS: &str = "serving, isr-full, isr-shrinks, isr-splits, in-isr, out-of-isr, catching-up, \
                           leader-changes, leader, not-leader, acknowledged, acknowledged-by, writes, side-writes, flushed, consumed, operations, \
-                          recovered, replicated, working, takeover, \
+                          recovered, replicated, offloaded, working, takeover, \
                           processing, progress, rebalancing, rebalanced, before-commit, commit-interval, \
                           slowest-commit, backlog-written, backlog-fetched, first-batch, idle, mirrored, offsets-translated, offsets-synced";
 /// The value of `heal` that means every active fault.
@@ -245,7 +245,12 @@ fn invalid_fault(error: toml::de::Error) -> StepError {
 
 /// Checks that `role`, which is the value of `key`, selects one node.
 fn single_node(key: &str, role: TargetRole) -> Result<TargetRole, StepError> {
-    if role.is_rack() || matches!(role, TargetRole::All | TargetRole::Followers) {
+    if role.is_rack()
+        || matches!(
+            role,
+            TargetRole::All | TargetRole::Followers | TargetRole::Tier
+        )
+    {
         Err(StepError::Invalid(format!(
             "{key} must be a single node, not \"{role}\""
         )))
@@ -314,6 +319,7 @@ fn condition(name: &str, fields: &mut Fields) -> Result<Condition, StepError> {
             writes: fields.take("count")?.unwrap_or(0),
         },
         "replicated" => Condition::Replicated,
+        "offloaded" => Condition::Offloaded,
         "working" => Condition::Working {
             for_ms: fields.time("for")?.unwrap_or(0),
             awaits_commit: fields.take("commit")?.unwrap_or(false),

@@ -136,6 +136,7 @@ fn fault_fields(fault: &Fault) -> Fields {
         .with("inject", fault.kind())
         .with("target", target.map(ToString::to_string))
         .with("partition", &selector.partition)
+        .with("file", fault.file())
         .with(
             "plane",
             fault.plane().filter(|plane| *plane != Plane::default()),
@@ -224,6 +225,7 @@ fn condition_fields(condition: &Condition) -> Fields {
         Condition::Recovered { writes: 0 } => fields.with("wait", "recovered"),
         Condition::Recovered { writes } => fields.with("wait", "recovered").with("count", writes),
         Condition::Replicated => fields.with("wait", "replicated"),
+        Condition::Offloaded => fields.with("wait", "offloaded"),
         Condition::Working {
             for_ms,
             awaits_commit,

@@ -76,7 +76,8 @@ pub fn compile(kafka: &Kafka, class: &str, source: &str) -> anyhow::Result<PathB
     compile_all(kafka, &[(class, source)])
 }
 
-fn compile_all(kafka: &Kafka, sources: &[Source<'_>]) -> anyhow::Result<PathBuf> {
+/// Like [`compile`], for several classes.
+pub(crate) fn compile_all(kafka: &Kafka, sources: &[Source<'_>]) -> anyhow::Result<PathBuf> {
     let (main_class, _) = sources.first().context("there is nothing to compile")?;
     // The cache key includes the jars' modification time, because the jars of a user's own Kafka
     // build can change, and that can change what the adapter reports.

@@ -20,6 +20,7 @@ use std::path::Path;
 
 pub use choice::{ClientChoice, Library};
 pub use java::compile;
+pub(crate) use java::compile_all;
 pub use shared::{STAND_IN_COMMAND, SharedAdapter, SharedAddress, run_stand_in};
 
 use crate::Kafka;

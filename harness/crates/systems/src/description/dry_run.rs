@@ -9,7 +9,7 @@ use super::template::{Template, Values};
 
 /// The built-in variables, with typical values for the first node. A variable that can be empty in
 /// a real run is empty here.
-pub(super) const BUILT_IN_VARIABLES: [(&str, &str); 45] = [
+pub(super) const BUILT_IN_VARIABLES: [(&str, &str); 53] = [
     ("id", "1"),
     ("name", "n1"),
     ("addr", "127.0.0.1"),
@@ -17,6 +17,14 @@ pub(super) const BUILT_IN_VARIABLES: [(&str, &str); 45] = [
     ("follows", ""),
     ("dir", "/nodes/n1"),
     ("data", "/nodes/n1/data"),
+    ("log_dirs", "/nodes/n1/data"),
+    ("metadata_dir", ""),
+    ("tier_dir", ""),
+    ("tier_plugin", ""),
+    ("static_quorum", "true"),
+    ("dynamic_quorum", ""),
+    ("initial_controllers", ""),
+    ("joins_quorum", ""),
     ("roles", "broker,controller"),
     ("rack", ""),
     ("reboots", "0"),

@@ -17,6 +17,7 @@ use plimsoll_broker::small_file;
 use plimsoll_checkers::guarantees::StoreGuarantees;
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::system::Ports;
+use plimsoll_nemesis::faults::FileClass;
 use plimsoll_workloads::clients::registers::StoreProtocol;
 
 pub(crate) use self::node_path::check_node_path;
@@ -198,8 +199,10 @@ pub struct Description {
     pub data: String,
     /// The directory of a partition's segments, if they use Kafka's format.
     pub partition: Option<Template>,
-    /// Globs for the files that `bit-flip` may corrupt, relative to the data directory.
+    /// Globs for the files with records, relative to the data directory.
     pub record_files: Vec<String>,
+    /// Globs for the other classes of file that `bit-flip` and `truncate` may damage.
+    pub other_files: BTreeMap<FileClass, Vec<String>>,
     /// The entries of the data directory that `wipe` keeps.
     pub metadata: Vec<String>,
     /// Whether a key-value store syncs each write before it acknowledges it.
@@ -256,6 +259,11 @@ impl Description {
             .chain(self.optional.iter().map(|optional| &optional.when));
         templates.any(|template| template.names().any(|used| used == name))
             || conditions.any(|used| used == name)
+    }
+
+    /// Returns whether the nodes keep their data where storage faults act.
+    pub fn has_data_dir(&self) -> bool {
+        self.uses("data") || self.uses("log_dirs")
     }
 
     /// Overrides a variable with a literal value.

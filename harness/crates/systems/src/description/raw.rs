@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::guarantees::GuaranteedLevel;
+use plimsoll_nemesis::faults::FileClass;
 use serde::Deserialize;
 use toml::Spanned;
 
@@ -136,6 +137,8 @@ pub struct RawNode {
     pub partition: Option<Spanned<String>>,
     #[serde(default)]
     pub record_files: Vec<String>,
+    #[serde(default)]
+    pub files: BTreeMap<FileClass, Vec<String>>,
     #[serde(default)]
     pub metadata: Vec<String>,
     pub synced: Option<Spanned<String>>,

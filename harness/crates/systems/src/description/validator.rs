@@ -185,6 +185,7 @@ impl<'a> Validator<'a> {
                 .map(|text| self.template("node.synced", text))
                 .transpose()?,
             record_files: node.record_files,
+            other_files: node.files,
             metadata: node.metadata,
             stop: self.stop(node.stop.as_ref())?,
             data: self.data(node.data)?,

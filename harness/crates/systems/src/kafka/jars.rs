@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use crate::maven::{Artifact, JarSet};
-use crate::{check_version, maven};
+use crate::{MinorVersion, check_version, maven};
 
 /// Returns the directory with the jars of `version`, downloading them if necessary.
 pub fn resolve(version: &str) -> anyhow::Result<PathBuf> {
@@ -12,6 +12,24 @@ pub fn resolve(version: &str) -> anyhow::Result<PathBuf> {
         dir: format!("kafka-{version}"),
         artifacts: artifacts(version),
         install_hint: ", or pass an unpacked Kafka distribution with `kafka-home`",
+    })
+}
+
+/// Returns the directory with the jar that has `LocalTieredStorage`, downloading it if necessary.
+pub fn resolve_tier_plugin(version: &str, minor: MinorVersion) -> anyhow::Result<PathBuf> {
+    let tests = Artifact {
+        classifier: Some(if minor >= (4, 4) {
+            "test-fixtures"
+        } else {
+            "test"
+        }),
+        ..Artifact::new("org.apache.kafka", "kafka-storage", version)
+    };
+    maven::resolve(&JarSet {
+        title: format!("the local remote tier of Apache Kafka {version}"),
+        dir: format!("kafka-tier-{version}"),
+        artifacts: vec![tests],
+        install_hint: "",
     })
 }
 

@@ -11,6 +11,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, bail};
+use plimsoll_engine::usage::unsupported;
 
 pub use self::maintenance::{Maintenance, MaintenanceTool};
 pub use self::tools::kafka_tools;
@@ -21,6 +22,9 @@ use super::kafka_version::{MinorVersion, check_version};
 const ELR_FROM: MinorVersion = (4, 0);
 /// The first version that enables eligible leader replicas in new clusters.
 const ELR_DEFAULT_FROM: MinorVersion = (4, 1);
+const TIERED_STORAGE_FROM: MinorVersion = (3, 6);
+const LOG_DIRS_FROM: MinorVersion = (3, 7);
+const DYNAMIC_QUORUM_FROM: MinorVersion = (3, 9);
 
 /// An installation of Apache Kafka.
 #[derive(Clone, Debug)]
@@ -69,6 +73,32 @@ impl Kafka {
     /// Returns whether new clusters enable eligible leader replicas by default.
     pub fn elr_by_default(&self) -> bool {
         self.minor >= ELR_DEFAULT_FROM
+    }
+
+    /// Returns whether this version can add and remove controllers (KIP-853).
+    pub fn has_dynamic_quorum(&self) -> bool {
+        self.minor >= DYNAMIC_QUORUM_FROM
+    }
+
+    /// Returns whether a broker can have several log directories in KRaft mode (KIP-858).
+    pub fn has_log_dirs(&self) -> bool {
+        self.minor >= LOG_DIRS_FROM
+    }
+
+    /// Returns the class path of `LocalTieredStorage`, with which Kafka's authors test tiered storage
+    /// (KIP-405). It keeps the remote tier in a directory. Downloads it if necessary.
+    ///
+    /// # Errors
+    /// If this version has no tiered storage, or the download fails.
+    pub fn tier_plugin(&self) -> anyhow::Result<String> {
+        let version = &self.version;
+        if self.minor < TIERED_STORAGE_FROM {
+            bail!(unsupported(format!(
+                "Kafka {version} has no tiered storage; use 3.6 or later, or remove `tiered-storage`"
+            )));
+        }
+        let libs = jars::resolve_tier_plugin(version, self.minor)?;
+        Ok(format!("{}/*", libs.display()))
     }
 
     /// Returns when the newest jar was modified, in whole seconds, because a container image keeps no more.

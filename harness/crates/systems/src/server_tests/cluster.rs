@@ -92,6 +92,7 @@ pub fn settings(dependencies: &Dependencies) -> ClusterSettings {
         bug: None,
         seed: 7,
         version: dependencies.version.clone().unwrap_or_default(),
+        topology: Default::default(),
     }
 }
 

@@ -58,6 +58,7 @@ impl NatsClient {
         // The store holds only committed messages.
         let end = stream["state"]["last_seq"].as_i64().unwrap_or(-1);
         ReplicaReport {
+            local_start: None,
             topic: self.topic.name.clone(),
             partition,
             role: if is_leader { "leader" } else { "follower" }.to_owned(),

@@ -145,7 +145,7 @@ fn torn_writes_keep_whole_sectors_and_a_prefix_of_the_tail() {
 #[test]
 fn a_flipped_bit_survives_a_power_loss() {
     let mut fs = Fixture::new();
-    fs.create(&entry("new.log"), "\0");
+    fs.create(&entry("new.log"), "a");
     let choose = |pattern| {
         fs.model
             .choose_bit(&[glob::Pattern::new(pattern).unwrap()], 1)
@@ -155,5 +155,5 @@ fn a_flipped_bit_survives_a_power_loss() {
     let target = choose("*.log").unwrap();
     fs.model.flip(&target).unwrap();
     fs.lose_power();
-    assert_eq!(fs.read("new.log"), [1 << target.bit]);
+    assert_eq!(fs.read("new.log"), [b'a' ^ (1 << target.bit)]);
 }

@@ -8,6 +8,7 @@ use plimsoll_kafka_client::messages::{ConfigEntry, ConfigSource};
 use plimsoll_spec::options::config_names::{MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS};
 use plimsoll_spec::options::{Key, equivalent_option};
 use plimsoll_systems::MinorVersion;
+use plimsoll_systems::Topology;
 use serde::{Deserialize, Serialize};
 
 use crate::copy::settings::{DEFAULT_REPLICAS, OFFSETS_REPLICAS};
@@ -42,6 +43,7 @@ pub struct Declared {
     pub brokers: Option<usize>,
     pub quorum: Option<Quorum>,
     pub has_racks: bool,
+    pub topology: Topology,
     /// The settings of the brokers.
     pub config: Config,
     pub topics: Vec<Topic>,

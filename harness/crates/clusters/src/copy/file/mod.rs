@@ -21,7 +21,7 @@ use plimsoll_console::text::and_list;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_kafka_client::messages::ConfigSource;
 use plimsoll_spec::Invocation;
-use plimsoll_spec::options::config_names::suggestion;
+use plimsoll_spec::options::config_names::{REMOTE_STORAGE, suggestion};
 use plimsoll_spec::options::{Key, Overrides, PER_RUN_OPTIONS, Setting, shell_quote};
 use serde::{Deserialize, Serialize};
 
@@ -29,7 +29,7 @@ use self::declared::{Config, Declared, Topic};
 pub use self::patch::{Patch, Resources};
 use super::settings::{self, DEFAULT_REPLICAS, Original};
 use super::topology::Quorum;
-use super::{LocalCopy, topology};
+use super::{LocalCopy, storage, topology};
 
 /// The number of untested topics that the report names.
 const NAMED_TOPICS_MAX: usize = 5;
@@ -152,6 +152,10 @@ fn describe(
     assume::system(declared, &mut copy)?;
     let layout = assume::layout(declared, topic, &mut copy)?;
     topology::describe(&layout, &mut copy);
+    let mut topology = declared.topology;
+    topology.has_remote_tier &=
+        topic.is_none_or(|it| it.config.get(REMOTE_STORAGE) == Some("true"));
+    storage::describe(topology, &mut copy);
     assume::capped_minimum(declared, topic, &mut copy)?;
     copy_settings(declared, topic, &mut copy);
     // A broker ignores a setting that its version does not have, so a real file can contain one. A

@@ -9,6 +9,7 @@ use plimsoll_systems::{minor_version, properties};
 use super::declared::{Config, Declared};
 use crate::copy::topology::Quorum;
 use crate::copy::version::PROTOCOL_VERSION;
+use crate::topology;
 
 const ROLES: &str = "process.roles";
 const ZOOKEEPER_SERVERS: &str = "zookeeper.connect";
@@ -36,6 +37,7 @@ pub fn read(path: &Path) -> Result<Declared, UsageError> {
         zookeeper,
         quorum: quorum(&config),
         has_racks: config.get("broker.rack").is_some(),
+        topology: topology::of_settings(|name| config.get(name), None),
         config,
         ignored,
         ..Declared::default()

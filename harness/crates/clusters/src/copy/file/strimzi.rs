@@ -2,7 +2,7 @@
 
 use plimsoll_console::text::and_list;
 use plimsoll_engine::usage::{UsageError, usage_error};
-use plimsoll_systems::{check_version, minor_version};
+use plimsoll_systems::{Topology, check_version, minor_version};
 use serde_norway::Value;
 
 use super::declared::{Config, Declared, Topic};
@@ -108,6 +108,11 @@ fn cluster(kafka: &Resource) -> Result<Declared, UsageError> {
         protocol: protocol.as_deref().and_then(minor_version),
         zookeeper: has_zookeeper.then(|| "spec.zookeeper".to_owned()),
         has_racks: !kafka.get("spec.kafka.rack").is_null(),
+        topology: Topology {
+            log_dirs: log_dirs(kafka.get("spec.kafka.storage")),
+            has_remote_tier: !kafka.get("spec.kafka.tieredStorage").is_null(),
+            has_dynamic_quorum: false,
+        },
         config,
         ignored: ignored
             .map(|(name, _)| (name, "Strimzi ignores it"))
@@ -137,6 +142,10 @@ fn add_pools(
                 return Err(pool.error("spec.roles must list broker, controller or both"));
             }
         }
+        if replicas > 0 && has_role("broker") {
+            let most = &mut declared.topology.log_dirs;
+            *most = log_dirs(pool.get("spec.storage")).max(*most);
+        }
         if replicas > 0 && is_ephemeral(pool.get("spec.storage")) {
             declared
                 .ephemeral
@@ -155,6 +164,12 @@ fn add_pools(
         _ => Some(Quorum::OnBrokers(combined + controllers)),
     };
     Ok(())
+}
+
+/// Counts the JBOD volumes of `storage`.
+fn log_dirs(storage: &Value) -> u16 {
+    let volumes = storage["volumes"].as_sequence().map_or(1, Vec::len);
+    u16::try_from(volumes).unwrap_or(u16::MAX)
 }
 
 /// Returns whether `storage`, or one of its JBOD volumes, is deleted with the pod.

@@ -397,3 +397,36 @@ fn a_lower_minimum_spares_the_topics_that_have_a_replica_to_lose() {
         ["KafkaTopic strict"]
     );
 }
+
+fn topology(options: &Options) -> (u16, bool, bool) {
+    let disks = options.log_dirs;
+    (disks, options.tiered_storage, options.dynamic_quorum)
+}
+
+#[test]
+fn the_copy_has_the_disks_the_tier_and_the_quorum_of_a_broker() {
+    let properties = "process.roles=broker\nlog.dirs=/a,/b,/c\n\
+        controller.quorum.bootstrap.servers=a:1,b:1,c:1\n\
+        remote.log.storage.system.enable=true\n\
+        remote.log.storage.manager.class.name=acme.Bucket\nrsm.config.bucket=acme\n";
+    let (options, notes) = copy(PROPERTIES, properties, "");
+    assert_eq!(topology(&options), (2, true, true));
+    assert!(!options.broker_config.lines().contains("acme"));
+    assert_has(&notes, &["your plugin and its store are not run"]);
+
+    let (options, notes) = copy(PROPERTIES, properties, "system=kafka:3.6.2");
+    assert_eq!(topology(&options), (1, true, false));
+    assert_has(&notes, &["from Kafka 3.7 on", "from Kafka 3.9 on"]);
+
+    let (options, _) = copy(PROPERTIES, MANAGED, "");
+    assert_eq!(topology(&options), (1, false, false));
+}
+
+#[test]
+fn the_copy_has_the_volumes_and_the_tier_of_strimzis_resources() {
+    let kafka = resource("Kafka", "k", "{kafka: {tieredStorage: {type: custom}}}");
+    let storage = "{type: jbod, volumes: [{id: 0}, {id: 1}]}";
+    let spec = format!("{{replicas: 3, roles: [broker, controller], storage: {storage}}}");
+    let text = kafka + &resource("KafkaNodePool", "all", &spec);
+    assert_eq!(topology(&copy(YAML, &text, "").0), (2, true, false));
+}

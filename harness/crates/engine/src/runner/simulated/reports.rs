@@ -24,6 +24,7 @@ fn replica(state: ReplicaState) -> ReplicaReport {
         leo: state.leo,
         hw: state.hw,
         bytes: None,
+        local_start: None,
         isr: state.isr,
         replicas: state.replicas,
     }

@@ -25,6 +25,8 @@ pub struct PartitionState {
     pub replicas: usize,
     /// Whether all replicas agree on the leader and report a full ISR.
     pub is_settled: bool,
+    /// Whether some records are in the remote tier, and no longer on that broker's disk.
+    pub is_offloaded: bool,
 }
 
 /// The partitions whose replicas agree on the leader and epoch, by partition number.
@@ -63,6 +65,7 @@ impl ObservedCluster {
                 .collect(),
             replicas: newest.replicas.len(),
             is_settled: self.agreed(partition).is_some(),
+            is_offloaded: newest.local_start > Some(0),
         })
     }
 

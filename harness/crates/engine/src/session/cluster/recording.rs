@@ -178,5 +178,6 @@ fn replica_poll(replica: &ReplicaReport) -> ReplicaPoll {
         high_watermark: Some(replica.hw),
         isr: replica.isr.iter().map(|id| i64::from(*id)).collect(),
         bytes: replica.bytes.and_then(|bytes| bytes.try_into().ok()),
+        local_start: replica.local_start,
     }
 }

@@ -106,6 +106,22 @@ impl ObservedCluster {
         self.nodes.get(index).map_or(0, |node| node.incarnation)
     }
 
+    /// Returns the incarnation that the node `name` has after its next start.
+    pub(in crate::session) fn next_incarnation(&self, name: &str) -> u64 {
+        let node = self.nodes.iter().find(|node| node.info.name == name);
+        node.map_or(0, |node| node.incarnation) + 1
+    }
+
+    /// Records that these nodes have left the controller quorum. Only a broker keeps running.
+    pub(in crate::session) fn remove_controllers(&mut self, names: &[String]) {
+        for node in &mut self.nodes {
+            if names.contains(&node.info.name) {
+                node.info.is_controller = false;
+                node.is_lost |= !node.info.is_broker;
+            }
+        }
+    }
+
     /// Records that a node was restarted, or that a spare was added.
     pub fn started(&mut self, name: &str, incarnation: u64) {
         if let Some(node) = self.nodes.iter_mut().find(|node| node.info.name == name) {

@@ -231,8 +231,12 @@ impl ScriptRunner {
     }
 
     /// Ends the script because the clients have stopped. A timed script may leave optional steps undone.
-    pub fn stop(&mut self, out: Out<'_>) {
-        let must_run = |step: &Step| !self.is_timed || is_required(step);
+    /// So may any script once a node has failed to restart, and it then cannot wait for a recovery either.
+    pub fn stop(&mut self, has_lost_node: bool, out: Out<'_>) {
+        let must_run = |step: &Step| match step.action {
+            Action::Wait(_) | Action::Assign(_) if has_lost_node => false,
+            _ => !(self.is_timed || has_lost_node) || is_required(step),
+        };
         let mut queues = self.sequences.iter().map(|sequence| &sequence.queue);
         let unfinished = queues.find(|queue| queue.iter().any(must_run));
         match unfinished.and_then(|queue| queue.front()).map(interruption) {

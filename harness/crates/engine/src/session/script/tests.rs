@@ -373,10 +373,26 @@ fn a_timed_script_lasts_until_it_is_stopped_and_may_leave_only_optional_faults()
         let mut run = ScriptedRun::new([Action::At(200), pause(is_optional)]);
         run.advance(100);
         let mut out = Vec::new();
-        run.runner.stop(&mut out);
+        run.runner.stop(false, &mut out);
         let is_incomplete = matches!(&out[..], [Command::Record(op)] if ScenarioIncomplete::is(op));
         assert_eq!(is_incomplete, !is_optional);
         assert_eq!(run.advance(300), 0);
+    }
+}
+
+#[test]
+fn a_script_that_has_lost_a_node_may_leave_its_waits_but_no_required_fault() {
+    for (has_lost_node, is_optional, expected) in [
+        (true, true, false),
+        (true, false, true),
+        (false, true, true),
+    ] {
+        let wait = Action::Wait(Wait::new(Condition::Writes));
+        let mut run = ScriptedRun::new([wait, pause(is_optional)]);
+        let mut out = Vec::new();
+        run.runner.stop(has_lost_node, &mut out);
+        let is_incomplete = matches!(&out[..], [Command::Record(op)] if ScenarioIncomplete::is(op));
+        assert_eq!(is_incomplete, expected);
     }
 }
 

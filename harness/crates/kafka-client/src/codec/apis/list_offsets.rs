@@ -11,10 +11,12 @@ use crate::messages::Response;
 use crate::messages::bulk::ByPartition;
 use crate::messages::records::Isolation;
 
-pub(crate) const VERSIONS: Versions = (1, 5);
+pub(crate) const VERSIONS: Versions = (1, 8);
 
 pub(crate) const LATEST: i64 = -1;
 pub(crate) const EARLIEST: i64 = -2;
+/// The first offset on the broker's own disk, from version 8 on (KIP-405).
+pub(crate) const EARLIEST_LOCAL: i64 = -4;
 
 pub(crate) fn request(partitions: &[i32], topic: &str, timestamp: i64) -> ListOffsetsRequest {
     let partitions = partitions.iter().map(|partition| {

@@ -160,9 +160,10 @@ impl Api {
             Request::InitProducerId => Api::InitProducerId,
             Request::Produce(_) | Request::ProduceBatch(_) => Api::Produce,
             Request::Fetch(_) | Request::FetchLog(_) | Request::HighWatermarks(_) => Api::Fetch,
-            Request::LogEnds(_) | Request::LogStart(_) | Request::ConsumerEnds(..) => {
-                Api::ListOffsets
-            }
+            Request::LogEnds(_)
+            | Request::LogStart(_)
+            | Request::LocalStarts(_)
+            | Request::ConsumerEnds(..) => Api::ListOffsets,
             Request::DescribeQuorum => Api::DescribeQuorum,
             Request::LogDirs(_) => Api::DescribeLogDirs,
             Request::DescribeConfigs(_) | Request::TopicConfigs(_) => Api::DescribeConfigs,
@@ -310,6 +311,10 @@ pub(super) fn encode(
         Request::LogEnds(partitions) => {
             list_offsets::request(partitions, topic, list_offsets::LATEST).encode(out, version)
         }
+        Request::LocalStarts(partitions) => {
+            list_offsets::request(partitions, topic, list_offsets::EARLIEST_LOCAL)
+                .encode(out, version)
+        }
         Request::LogStart(partition) => {
             list_offsets::request(&[*partition], topic, list_offsets::EARLIEST).encode(out, version)
         }
@@ -358,9 +363,10 @@ pub(super) fn decode(
         Request::Produce(_) | Request::ProduceBatch(_) => produce::response(reader)?,
         Request::Fetch(query) => fetch::response(reader, query, version)?,
         Request::HighWatermarks(_) => fetch::high_watermarks(reader, version)?,
-        Request::LogEnds(_) | Request::LogStart(_) | Request::ConsumerEnds(..) => {
-            list_offsets::response(&message(frame, version)?)
-        }
+        Request::LogEnds(_)
+        | Request::LogStart(_)
+        | Request::LocalStarts(_)
+        | Request::ConsumerEnds(..) => list_offsets::response(&message(frame, version)?),
         Request::DescribeQuorum => describe_quorum::response(&message(frame, version)?),
         Request::LogDirs(_) => {
             describe_log_dirs::response(&message(frame, describe_log_dirs::CODEC_VERSION)?)

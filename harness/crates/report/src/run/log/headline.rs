@@ -132,6 +132,12 @@ fn without_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
             "That is a known risk of these settings, not a bug.",
         );
     }
+    if let Some(refusal) = context.findings_of(Anomaly::FailedRestart).first() {
+        return Headline {
+            cause: refusal.message.clone(),
+            ..Headline::new(context.outcome, failed_restart(context, measures))
+        };
+    }
     if measures.missing_unacknowledged > 0 {
         return Headline {
             explanation: loss_cause::extent(context),

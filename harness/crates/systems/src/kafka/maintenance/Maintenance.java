@@ -15,10 +15,18 @@ import org.apache.kafka.common.errors.RetriableException;
  */
 public class Maintenance {
     private static final String METADATA_VERSION = "metadata.version";
-    private static Admin admin;
+    static Admin admin;
     private static String lastStatus = "";
 
+    interface Commands {
+        String run(String command, List<String> args) throws Exception;
+    }
+
     public static void main(String[] args) {
+        execute(args, Maintenance::run);
+    }
+
+    static void execute(String[] args, Commands commands) {
         // Short timeouts make the client try another broker when a fault hits the one it uses.
         admin = Admin.create(Map.of(
             "bootstrap.servers", args[0],
@@ -26,7 +34,7 @@ public class Maintenance {
             "default.api.timeout.ms", "15000",
             "socket.connection.setup.timeout.ms", "2000"));
         try {
-            System.out.println(run(args[1], List.of(args).subList(2, args.length)));
+            System.out.println(commands.run(args[1], List.of(args).subList(2, args.length)));
             System.exit(0);
         } catch (Exception e) {
             Throwable cause = e instanceof ExecutionException ? e.getCause() : e;
@@ -35,9 +43,10 @@ public class Maintenance {
         }
     }
 
-    private static String run(String command, List<String> args) throws Exception {
+    static String run(String command, List<String> args) throws Exception {
         return switch (command) {
             case "reassign" -> reassign(args.get(0), args.get(1), args.subList(2, args.size()));
+            case "move" -> moveReplicas(args.get(0), Integer.parseInt(args.get(1)));
             case "elect" -> elect(args.get(0));
             case "await" -> awaitBroker(Integer.parseInt(args.get(0)));
             case "drain" -> drain(Integer.parseInt(args.get(0)));
@@ -108,6 +117,40 @@ public class Maintenance {
         return "reassigned " + partitions + ", which " + copies;
     }
 
+    /** Moves each replica of a topic on a broker to the next of its log directories that work. */
+    private static String moveReplicas(String topic, int id) throws Exception {
+        Map<String, LogDirDescription> dirs = logDirs(id);
+        TreeSet<String> paths = new TreeSet<>(dirs.keySet());
+        Map<TopicPartitionReplica, String> plan = new HashMap<>();
+        dirs.forEach((path, dir) -> dir.replicaInfos().forEach((key, replica) -> {
+            if (key.topic().equals(topic) && !replica.isFuture()) {
+                String next = Objects.requireNonNullElse(paths.higher(path), paths.first());
+                plan.put(new TopicPartitionReplica(topic, key.partition(), id), next);
+            }
+        }));
+        if (paths.size() < 2 || plan.isEmpty()) {
+            throw new IllegalStateException("broker " + id + " has no replica that another working disk can take");
+        }
+        retry(() -> admin.alterReplicaLogDirs(plan).all().get());
+        await("the replicas to move", () -> {
+            Map<String, LogDirDescription> now = logDirs(id);
+            return plan.entrySet().stream().allMatch(move -> isIn(now.get(move.getValue()), move.getKey()));
+        });
+        return "moved " + plan.size() + (plan.size() == 1 ? " replica" : " replicas") + " to another log directory";
+    }
+
+    private static boolean isIn(LogDirDescription dir, TopicPartitionReplica replica) {
+        ReplicaInfo info = dir == null ? null : dir.replicaInfos().get(new TopicPartition(replica.topic(), replica.partition()));
+        return info != null && !info.isFuture();
+    }
+
+    /** Returns the log directories of a broker that have not failed, by path. */
+    private static Map<String, LogDirDescription> logDirs(int id) throws Exception {
+        Map<String, LogDirDescription> dirs = new HashMap<>(retry(() -> admin.describeLogDirs(List.of(id)).descriptions().get(id).get()));
+        dirs.values().removeIf(dir -> dir.error() != null);
+        return dirs;
+    }
+
     private static String elect(String topic) throws Exception {
         Set<TopicPartition> misplaced = withOtherLeader(topic);
         await("the preferred replicas to lead", () -> {
@@ -173,13 +216,13 @@ public class Maintenance {
         return info.replicas().stream().map(Node::id).toList();
     }
 
-    private static void await(String goal, Callable<Boolean> isReached) throws Exception {
+    static void await(String goal, Callable<Boolean> isReached) throws Exception {
         while (!retry(isReached)) {
             pause("waiting for " + goal);
         }
     }
 
-    private static <T> T retry(Callable<T> request) throws Exception {
+    static <T> T retry(Callable<T> request) throws Exception {
         while (true) {
             try {
                 return request.call();

@@ -20,12 +20,14 @@ use plimsoll_nemesis::schedule::PlannedFault;
 
 use self::progress::{Environment, Progress, Task};
 pub use self::tool::MaintenanceTool;
+use crate::Topology;
 
 /// The nemesis for maintenance operations.
 pub struct Maintenance {
     environment: Environment,
     nodes: Vec<NodeSpec>,
     topic: String,
+    topology: Topology,
     /// The operations by fault ID, or the reason that one could not start.
     active: BTreeMap<u64, Result<(OperationKind, Progress), String>>,
     /// A failure of the harness during a poll, which cannot return it.
@@ -40,6 +42,7 @@ impl Maintenance {
         layout: &Layout,
         client_port: u16,
         topic: &str,
+        topology: Topology,
         logs: PathBuf,
         timeout: Duration,
     ) -> Self {
@@ -55,6 +58,7 @@ impl Maintenance {
             },
             nodes: layout.nodes.clone(),
             topic: topic.to_owned(),
+            topology,
             active: BTreeMap::new(),
             error: None,
         }
@@ -73,44 +77,83 @@ impl Maintenance {
         view: &ClusterView,
         targets: &Targets,
     ) -> Result<(Option<String>, Vec<Task>), String> {
-        let admin = |args: &[&str]| Task::Admin(args.iter().map(|&arg| arg.to_owned()).collect());
-        let node = match operation.kind {
-            OperationKind::FinalizeUpgrade => return Ok((None, vec![admin(&["finalize"])])),
-            OperationKind::ElectLeaders => return Ok((None, vec![admin(&["elect", &self.topic])])),
-            OperationKind::Reassign => {
-                return Ok((None, vec![Task::Admin(self.reassignment(operation, view)?)]));
+        let task = match operation.kind {
+            OperationKind::FinalizeUpgrade => admin(&["finalize"]),
+            OperationKind::ElectLeaders => admin(&["elect", &self.topic]),
+            OperationKind::Reassign => Task::Admin(self.reassignment(operation, view)?),
+            OperationKind::AddBroker | OperationKind::AddController => {
+                return self.plan_addition(operation.kind == OperationKind::AddBroker);
             }
-            OperationKind::AddBroker => {
-                let spare = self.nodes.iter_mut().find(|node| node.is_spare);
-                let spare = spare.ok_or("every spare broker has been added")?;
-                spare.is_spare = false;
-                let registered = admin(&["await", &spare.id.to_string()]);
-                return Ok((Some(spare.name.clone()), vec![Task::Start, registered]));
-            }
-            _ => self.node(&operation.selector, view)?,
-        };
-        if targets
-            .get(&node.name)
-            .is_none_or(|target| target.pids().is_empty())
-        {
-            return Err(format!("{} is not running", node.name));
-        }
-        let id = node.id.to_string();
-        let tasks = match operation.kind {
-            OperationKind::Upgrade => vec![Task::ShutDown, Task::Upgrade],
-            OperationKind::ReplaceDisk => vec![Task::ShutDown, Task::ReplaceDisk],
             _ => {
-                if !node.is_broker {
-                    return Err(format!("{} is not a broker", node.name));
+                let node = self.node(&operation.selector, view)?;
+                if !targets.get(&node.name).is_some_and(|it| it.is_running()) {
+                    return Err(format!("{} is not running", node.name));
                 }
-                vec![
-                    admin(&["drain", &id]),
-                    Task::ShutDown,
-                    admin(&["unregister", &id]),
-                ]
+                let tasks = self.tasks_on(node, operation, view)?;
+                return Ok((Some(node.name.clone()), tasks));
             }
         };
-        Ok((Some(node.name.clone()), tasks))
+        Ok((None, vec![task]))
+    }
+
+    /// Takes a spare broker or controller, and returns it with the tasks that add it.
+    fn plan_addition(&mut self, is_broker: bool) -> Result<(Option<String>, Vec<Task>), String> {
+        let mut nodes = self.nodes.iter_mut();
+        let spare = nodes.find(|node| node.is_spare && node.is_broker == is_broker);
+        let spare = spare.ok_or("every spare node has been added")?;
+        spare.is_spare = false;
+        let joined = if is_broker {
+            admin(&["await", &spare.id.to_string()])
+        } else {
+            admin(&["add-voter", &settings_file(spare)])
+        };
+        Ok((Some(spare.name.clone()), vec![Task::Start, joined]))
+    }
+
+    /// Returns the tasks of an operation on a `node` that is running.
+    fn tasks_on(
+        &self,
+        node: &NodeSpec,
+        operation: &Operation,
+        view: &ClusterView,
+    ) -> Result<Vec<Task>, String> {
+        let (id, kind) = (node.id.to_string(), operation.kind);
+        if kind.changes_voters() && !view.voters.contains(&node.name) {
+            return Err(format!("{} is not a controller", node.name));
+        }
+        if kind == OperationKind::ReplaceController && view.voters.len() < 3 {
+            return Err(format!(
+                "the quorum would have no majority without {}",
+                node.name
+            ));
+        }
+        Ok(match kind {
+            OperationKind::Upgrade => vec![Task::ShutDown, Task::Upgrade],
+            OperationKind::ReplaceDisk => {
+                self.disk_replacement(node, operation.selector.partitions(view))
+            }
+            OperationKind::ReplaceController => self.disk_replacement(node, Vec::new()),
+            OperationKind::RemoveController if node.is_broker => {
+                vec![admin(&["remove-voter", &id])]
+            }
+            OperationKind::RemoveController => vec![admin(&["remove-voter", &id]), Task::ShutDown],
+            _ if !node.is_broker => return Err(format!("{} is not a broker", node.name)),
+            OperationKind::MoveReplicas => vec![admin(&["move", &self.topic, &id])],
+            _ => vec![
+                admin(&["drain", &id]),
+                Task::ShutDown,
+                admin(&["unregister", &id]),
+            ],
+        })
+    }
+
+    /// A dynamic quorum knows a voter by its disk, so one with a new disk has no vote until it is added again.
+    fn disk_replacement(&self, node: &NodeSpec, partitions: Vec<String>) -> Vec<Task> {
+        let mut tasks = vec![Task::ShutDown, Task::ReplaceDisk(partitions)];
+        if self.topology.has_dynamic_quorum && node.is_controller {
+            tasks.extend([Task::Start, admin(&["replace-voter", &settings_file(node)])]);
+        }
+        tasks
     }
 
     /// Returns the arguments of the admin program's `reassign` command.
@@ -133,6 +176,14 @@ impl Maintenance {
         }
         Ok(args)
     }
+}
+
+fn admin(args: &[&str]) -> Task {
+    Task::Admin(args.iter().map(|&arg| arg.to_owned()).collect())
+}
+
+fn settings_file(node: &NodeSpec) -> String {
+    node.dir.join("server.properties").display().to_string()
 }
 
 impl Nemesis for Maintenance {
@@ -195,11 +246,14 @@ impl Nemesis for Maintenance {
         }
     }
 
-    /// Restarts a node that the operation shut down, unless it was decommissioned.
+    /// Restarts a node that the operation shut down, unless it has removed the node.
     fn heal(&mut self, id: u64, targets: &mut Targets) -> Result<HealReport, InjectError> {
         if let Some(Ok((kind, mut progress))) = self.active.remove(&id)
             && progress.has_stopped_node
-            && !(kind == OperationKind::Decommission && progress.finish().is_ok())
+            && !(matches!(
+                kind,
+                OperationKind::Decommission | OperationKind::RemoveController
+            ) && progress.finish().is_ok())
             && let Some(name) = progress.verified.targets.first()
             && let Some(node) = targets.get_mut(name)
         {

@@ -15,14 +15,14 @@ use super::tool::{AdminCall, MaintenanceTool};
 pub(super) enum Task {
     /// Runs the admin program with these arguments.
     Admin(Vec<String>),
-    /// Starts the node for the first time.
+    /// Starts the node, which is new or has been shut down.
     Start,
     /// Requests a controlled shutdown, and waits for the node to exit.
     ShutDown,
     /// Selects the new version for the node's next start.
     Upgrade,
-    /// Erases and formats the node's data directory.
-    ReplaceDisk,
+    /// Erases and formats the node's disk with one of these partitions, or else all its disks.
+    ReplaceDisk(Vec<String>),
 }
 
 /// The settings that all operations share.
@@ -40,7 +40,7 @@ pub(super) struct Progress {
     tasks: VecDeque<Task>,
     started: Instant,
     call: Option<AdminCall>,
-    /// Whether the operation has signaled its node.
+    /// Whether the operation has signaled its node, and not started it again.
     pub has_stopped_node: bool,
     /// The node that the operation acts on, if any, and the evidence so far.
     pub verified: VerifiedFault,
@@ -131,7 +131,12 @@ impl Progress {
 
     fn act_on(&mut self, node: &mut dyn Target, task: &Task) -> io::Result<Option<String>> {
         let evidence = match task {
-            Task::Start => node.restart().map(|()| "started")?,
+            Task::Start => {
+                node.restart()?;
+                self.has_stopped_node = false;
+                self.verified.has_started_targets = true;
+                "started"
+            }
             Task::ShutDown => {
                 if !std::mem::replace(&mut self.has_stopped_node, true) {
                     node.expect_down();
@@ -142,8 +147,8 @@ impl Progress {
                     .then(|| "shut down".to_owned()));
             }
             Task::Upgrade => node.upgrade().map(|()| "switched to the new version")?,
-            Task::ReplaceDisk => {
-                let destroyed = node.erase(Erase::Disk)?;
+            Task::ReplaceDisk(partitions) => {
+                let destroyed = node.erase(Erase::Disk(partitions))?;
                 node.mark_damaged(DataLoss::Any);
                 let names = self.verified.targets.iter().cloned();
                 self.verified.bytes_lost.extend(names.zip(destroyed.bytes));

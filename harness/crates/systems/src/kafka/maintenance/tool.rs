@@ -9,16 +9,18 @@ use std::process::{Child, Command, Stdio};
 use plimsoll_engine::system::{die_with_thread, excerpt};
 
 use crate::Kafka;
-use crate::client_library::compile;
+use crate::client_library::compile_all;
 
-const SOURCE: &str = include_str!("Maintenance.java");
-const CLASS: &str = "Maintenance";
+/// The name and the source of each class.
+const MAINTENANCE: (&str, &str) = ("Maintenance", include_str!("Maintenance.java"));
+const VOTERS: (&str, &str) = ("Voters", include_str!("Voters.java"));
 
 /// The compiled admin program.
 #[derive(Clone, Debug)]
 pub struct MaintenanceTool {
     java: PathBuf,
     class_path: String,
+    main_class: &'static str,
 }
 
 impl MaintenanceTool {
@@ -27,8 +29,13 @@ impl MaintenanceTool {
     /// # Errors
     /// If `javac` is missing or compilation fails.
     pub fn compile(kafka: &Kafka) -> anyhow::Result<Self> {
-        let classes = compile(kafka, CLASS, SOURCE)?;
+        let (main_class, classes) = if kafka.has_dynamic_quorum() {
+            (VOTERS.0, compile_all(kafka, &[VOTERS, MAINTENANCE])?)
+        } else {
+            (MAINTENANCE.0, compile_all(kafka, &[MAINTENANCE])?)
+        };
         Ok(Self {
+            main_class,
             java: kafka.java.clone(),
             class_path: format!("{}:{}/*", classes.display(), kafka.libs.display()),
         })
@@ -52,7 +59,7 @@ impl MaintenanceTool {
                 "-XX:-UsePerfData",
             ])
             .arg("-Dorg.slf4j.simpleLogger.defaultLogLevel=off")
-            .args(["-cp", &self.class_path, CLASS, bootstrap])
+            .args(["-cp", &self.class_path, self.main_class, bootstrap])
             .args(args)
             .stdin(Stdio::null())
             .stderr(output.try_clone()?)
