@@ -384,7 +384,9 @@ fn raft_replicas_may_diverge_after_a_majority_has_lost_power() {
 
 #[test]
 fn a_damaged_follower_is_not_elected_ahead_of_the_last_known_leader() {
-    let verdict = checked_run(&format!("{ALL_FAULTS} elr"), 5765);
+    // The seed reaches that election only with exactly these kinds.
+    let faults = "process,network,power,wipe,io-error,disk-full,slow-disk,bit-flip,clock";
+    let verdict = checked_run(&format!("faults={faults} elr"), 5765);
     assert_eq!(verdict.measures.lost_acked, 0);
 }
 

@@ -85,10 +85,7 @@ table! {
         /// Flips one bit in a file.
         BitFlip = storage("bit-flip", Effect::Disk).with_restart().with_data_loss(DataLoss::Any);
         /// Cuts off the end of a file.
-        Truncate = storage("truncate", Effect::Disk)
-            .with_needs(&[Need::Real, Need::Fuse])
-            .with_restart()
-            .with_data_loss(DataLoss::Any);
+        Truncate = storage("truncate", Effect::Disk).with_restart().with_data_loss(DataLoss::Any);
 
         /// The wall and monotonic clocks run 10% fast or slow.
         ClockDrift = clock("clock-drift");

@@ -21,7 +21,9 @@ pub fn inject(
         FaultKind::IoError => cluster.fail_disk(node, Some(Failure::Io)),
         FaultKind::DiskFull => cluster.fail_disk(node, Some(Failure::Full)),
         FaultKind::SlowDisk => cluster.slow_disk(node, SLOW_DISK_FACTOR),
-        FaultKind::BitFlip => {
+        // A simulated log has no file. After either fault it cannot be read beyond a batch, and ends
+        // there once the node has restarted.
+        FaultKind::BitFlip | FaultKind::Truncate => {
             // Let the node restart with records missing. Otherwise the partition could stay offline
             // and its remaining records unreadable.
             cluster.accept_losses(node);
@@ -40,13 +42,13 @@ pub fn is_fatal(kind: FaultKind) -> bool {
     matches!(kind, FaultKind::IoError | FaultKind::DiskFull)
 }
 
-/// Heals a fault. The caller restarts any stopped nodes. A node with a flipped bit is killed here,
+/// Heals a fault. The caller restarts any stopped nodes. A node with a damaged log is killed here,
 /// because only recovery at startup detects the corruption.
 pub fn heal(cluster: &mut Cluster, node: NodeId, kind: FaultKind, salt: u64) {
     match kind {
         FaultKind::IoError | FaultKind::DiskFull => cluster.fail_disk(node, None),
         FaultKind::SlowDisk => cluster.slow_disk(node, 1),
-        FaultKind::BitFlip => {
+        FaultKind::BitFlip | FaultKind::Truncate => {
             cluster.kill(node, Loss::Process);
         }
         FaultKind::ClockDrift => change_clock(cluster, node, ClockChange::drift(salt).undo()),
