@@ -114,3 +114,18 @@ fn nightly_a_truncated_index_is_survived() {
     );
     assert_has(&sandbox, "report.md", &["index lost"]);
 }
+
+#[test]
+#[ignore = "requires Java, Maven and FUSE"]
+fn nightly_a_broker_that_refuses_its_damaged_metadata_is_an_outage() {
+    // With the default salt, the fault hits `quorum-state`.
+    let (_sandbox, code, verdict) = run(
+        "",
+        r#"{ inject = "kill", how = "term", target = "B" },
+        { wait = "out-of-isr", target = "B" },
+        { inject = "truncate", file = "metadata", target = "B" },"#,
+    );
+    assert_eq!(code, 0, "{verdict:#}");
+    assert_eq!(verdict["result"], "outage-permitted", "{verdict:#}");
+    assert_eq!(verdict["anomaly_counts"]["failed-restart"], 1);
+}

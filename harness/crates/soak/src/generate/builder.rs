@@ -367,6 +367,8 @@ impl<'a> Builder<'a> {
         }) = self.part.steps.last_mut().map(|step| &mut step.action)
         {
             fault.file = Some(class);
+            // Otherwise every run would damage the same place of the same file.
+            fault.selector.salt = self.rng.random::<u16>().into();
         }
         injected
     }

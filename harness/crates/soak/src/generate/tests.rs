@@ -656,3 +656,16 @@ fn only_a_library_without_a_system_starts_kafka_unasked() {
         assert_eq!(super::may_start_kafka(&options), expected, "{given}");
     }
 }
+
+#[test]
+fn each_damaged_file_has_a_salt_of_its_own() {
+    let plans = many_plans("system=kafka");
+    let scenarios = Vec::from_iter(plans.iter().map(Plan::to_toml));
+    let steps = scenarios.iter().flat_map(|scenario| scenario.lines());
+    let salts = Vec::from_iter(steps.filter(|step| step.contains("file = ")).map(|step| {
+        let mut keys = step.split(',');
+        keys.find(|key| key.contains("salt = "))
+    }));
+    let distinct = BTreeSet::from_iter(&salts);
+    assert!(distinct.len() > salts.len() / 2, "{salts:?}");
+}
