@@ -138,6 +138,8 @@ def collector(configuration, version="0.165.1"):
     contrib = "github.com/open-telemetry/opentelemetry-collector-contrib"
     receiver, exporter = f"{contrib}/receiver/kafkareceiver", f"{contrib}/exporter/kafkaexporter"
     modules = [f"{receiver}@v0.165.1", f"{exporter}@v0.165.1", "go.opentelemetry.io/collector/otelcol@v0.165.0"]
+    # Nothing else requires this module. Its newest version would upgrade the rest of the collector.
+    modules.append("go.opentelemetry.io/collector/confmap/provider/envprovider@v1.71.0")
     binary = go("otel", version, *modules, replace=f"{receiver}={receiver}@v{version}")
     return ["--app", f"{binary} --config {SERVICES}/otel/{configuration}.yaml"]
 
