@@ -21,15 +21,10 @@ pub enum FileClass {
 }
 
 impl FileClass {
-    /// Every class.
-    pub const ALL: [Self; 6] = [
-        Self::Records,
-        Self::Index,
-        Self::Checkpoint,
-        Self::Snapshot,
-        Self::InternalTopic,
-        Self::Metadata,
-    ];
+    /// Returns whether such a file can be a part of a partition's log.
+    pub fn holds_records(self) -> bool {
+        matches!(self, Self::Records | Self::InternalTopic)
+    }
 
     /// Returns the name used in scenario files and system descriptions.
     pub fn name(self) -> &'static str {

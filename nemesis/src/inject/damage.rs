@@ -54,17 +54,16 @@ impl Nemesis for DamageNemesis {
             if let Some((class, proof)) = damaged.map_err(failed)? {
                 target.mark_damaged(DataLoss::Any);
                 verified.file = Some(class);
+                if !class.holds_records() {
+                    let partitions = selector.partitions(view);
+                    verified.spared.insert(name.clone(), partitions);
+                }
                 verified.targets.push(name.clone());
                 evidence.push(format!("{name}: {proof}"));
             }
         }
         if verified.targets.is_empty() {
-            return Ok(Injection::Skipped(match planned.fault.file() {
-                Some(class) => {
-                    format!("no target has data in a file of the class {}", class.name())
-                }
-                None => "no target has stored a record".to_owned(),
-            }));
+            return Ok(Injection::Skipped(why_skipped(planned)));
         }
         verified.proof = evidence.join("; ");
         self.active.insert(planned.id, verified.targets.clone());
@@ -78,6 +77,19 @@ impl Nemesis for DamageNemesis {
                 .map_err(|error| InjectError::io(format!("restarting {name}"), error))?;
         }
         Ok(HealReport::default())
+    }
+}
+
+fn why_skipped(planned: &PlannedFault) -> String {
+    let class = planned.fault.file().map(FileClass::name);
+    match (planned.fault.kind(), class) {
+        // Cutting a file is a write, which another fault of the disk can refuse.
+        (FaultKind::Truncate, class) => format!(
+            "no target has a file of the class {} that could be cut",
+            class.unwrap_or(FileClass::Records.name())
+        ),
+        (_, Some(class)) => format!("no target has data in a file of the class {class}"),
+        (_, None) => "no target has stored a record".to_owned(),
     }
 }
 

@@ -36,10 +36,8 @@ pub(super) fn apply(
     fault: &mut VerifiedFault,
     targets: &mut Targets,
 ) -> Result<(), InjectError> {
-    for (name, target) in targets
-        .iter_mut()
-        .filter(|(name, _)| fault.targets.contains(name))
-    {
+    let names = fault.targets.clone();
+    for (name, target) in targets.iter_mut().filter(|(name, _)| names.contains(name)) {
         let (destroyed, loss) = match mode {
             KillMode::Kill | KillMode::Term => return Ok(()),
             KillMode::Power => (discard_unsynced(target.as_ref()), DataLoss::Unsynced),
@@ -50,9 +48,7 @@ pub(super) fn apply(
             destroyed.map_err(|e| InjectError::io(format!("discarding the data of {name}"), e))?;
         target.mark_damaged(loss);
         fault.proof += &format!("; {name} {}", destroyed.evidence);
-        fault
-            .bytes_lost
-            .extend(destroyed.bytes.map(|bytes| (name.clone(), bytes)));
+        fault.add_loss(name, destroyed);
     }
     Ok(())
 }
@@ -67,6 +63,7 @@ fn discard_unsynced(target: &dyn Target) -> io::Result<DataDestroyed> {
     }
     Ok(DataDestroyed {
         bytes: Some(bytes),
+        spared: Vec::new(),
         evidence: format!(
             "lost {bytes} unsynced bytes in {files} files, and {entries} directory changes"
         ),

@@ -46,7 +46,7 @@ pub use per_node::{FaultResult, NodeFault, PerNode, TargetNode};
 pub use process_tree::process_tree;
 pub(crate) use rescale::RescaleNemesis;
 pub use site_latency::SiteLatency;
-pub use target::{DataDestroyed, Erase, Storage, Target, Targets, disks_with_replica};
+pub use target::{DataDestroyed, Erase, Storage, Target, Targets, erase_disk_with_replica};
 
 /// Returns the built-in nemeses that need no isolated network.
 pub fn process_nemeses() -> Vec<Box<dyn Nemesis>> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::error::InjectError;
-use super::target::Targets;
+use super::target::{DataDestroyed, Targets};
 use crate::faults::{ClusterView, ErrorCode, Fault, FaultKind, FileClass, NodePair};
 use crate::schedule::PlannedFault;
 use crate::switch::PacketCounts;
@@ -68,6 +68,8 @@ pub struct VerifiedFault {
     pub first_api: Option<String>,
     /// The bytes that each node lost, if the fault destroys data and they were measured.
     pub bytes_lost: BTreeMap<String, u64>,
+    /// The partitions whose records each node still has, if the fault destroyed only other data.
+    pub spared: BTreeMap<String, Vec<String>>,
     /// The class of the files that it damaged, if it damages one on each node.
     pub file: Option<FileClass>,
     /// Whether it has started its targets, as an operation may.
@@ -75,6 +77,16 @@ pub struct VerifiedFault {
 }
 
 impl VerifiedFault {
+    /// Notes what the node `name` has lost, and what it has kept.
+    pub fn add_loss(&mut self, name: &str, destroyed: DataDestroyed) {
+        if let Some(bytes) = destroyed.bytes {
+            self.bytes_lost.insert(name.to_owned(), bytes);
+        }
+        if !destroyed.spared.is_empty() {
+            self.spared.insert(name.to_owned(), destroyed.spared);
+        }
+    }
+
     /// Reports that the controller has given a leader to each partition that is offline in `view`.
     pub fn forced_election(view: &ClusterView) -> Self {
         let offline = view.offline_partitions();

@@ -25,22 +25,31 @@ pub struct Storage {
 }
 
 impl Storage {
-    /// Returns the disks that a fault of one disk hits. See [`disks_with_replica`].
+    /// Returns the disk with the first of `partitions` that is on any, or else all disks.
     ///
     /// # Errors
     /// Fails if a file system does not respond.
     pub fn disks_with_replica(&self, partitions: &[String]) -> io::Result<Vec<Arc<Disk>>> {
-        let contains = |disk: &Arc<Disk>, name: &str| disk.contains(name).map_err(io::Error::other);
-        disks_with_replica(&self.disks, partitions, contains)
+        disks_with_replica(&self.disks, partitions, has_entry)
     }
+
+    /// Erases the disk with one of `partitions`, except for the entries to `keep`.
+    ///
+    /// # Errors
+    /// Fails if a file system does not respond.
+    pub fn erase(&self, partitions: &[String], keep: &[String]) -> io::Result<DataDestroyed> {
+        let wipe = |disk: &Arc<Disk>| disk.wipe(keep).map_err(io::Error::other);
+        erase_disk_with_replica(&self.disks, partitions, has_entry, wipe)
+    }
+}
+
+fn has_entry(disk: &Arc<Disk>, name: &str) -> io::Result<bool> {
+    disk.contains(name).map_err(io::Error::other)
 }
 
 /// Returns the one of a node's `disks` that `contains` the directory of the first of `partitions` that is on
 /// any. If the node has none of them, all its disks count as one.
-///
-/// # Errors
-/// Fails if `contains` does.
-pub fn disks_with_replica<D: Clone>(
+fn disks_with_replica<D: Clone>(
     disks: &[D],
     partitions: &[String],
     contains: impl Fn(&D, &str) -> io::Result<bool>,
@@ -61,7 +70,7 @@ pub fn disks_with_replica<D: Clone>(
 /// The data that [`Target::erase`] removes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Erase<'a> {
-    /// The stored records on [the disk with](disks_with_replica) one of these partitions. Cluster
+    /// The stored records on [the disk with](erase_disk_with_replica) one of these partitions. Cluster
     /// metadata counts as being on a separate disk.
     Records(&'a [String]),
     /// All of that disk, which is then formatted again. Without partitions, it is every disk.
@@ -75,18 +84,38 @@ pub enum Erase<'a> {
 pub struct DataDestroyed {
     /// The number of bytes, if it was measured.
     pub bytes: Option<u64>,
+    /// The partitions whose records are known to be intact.
+    pub spared: Vec<String>,
     /// A phrase that follows the node's name, such as `lost 512 bytes`.
     pub evidence: String,
 }
 
-impl DataDestroyed {
-    /// Describes the removal of files of this total size.
-    pub fn erased(bytes: u64) -> Self {
-        Self {
-            bytes: Some(bytes),
-            evidence: format!("had {bytes} bytes erased"),
+/// Erases the disk with the first of `partitions` that is on any, or else all disks. `erase` returns the
+/// bytes that it removed.
+///
+/// # Errors
+/// Fails if `contains` or `erase` does.
+pub fn erase_disk_with_replica<D: Clone>(
+    disks: &[D],
+    partitions: &[String],
+    contains: impl Fn(&D, &str) -> io::Result<bool>,
+    erase: impl FnMut(&D) -> io::Result<u64>,
+) -> io::Result<DataDestroyed> {
+    let hit = disks_with_replica(disks, partitions, &contains)?;
+    let bytes = hit.iter().map(erase).sum::<io::Result<u64>>()?;
+    let mut spared = Vec::new();
+    for disk in disks {
+        for partition in partitions {
+            if contains(disk, partition)? {
+                spared.push(partition.clone());
+            }
         }
     }
+    Ok(DataDestroyed {
+        bytes: Some(bytes),
+        spared,
+        evidence: format!("had {bytes} bytes erased"),
+    })
 }
 
 /// A node that faults can target.
@@ -197,4 +226,23 @@ pub(super) fn running(names: &[String], targets: &Targets) -> Vec<String> {
 
 pub(super) fn signal(pid: i32, signal: i32) -> io::Result<()> {
     Ok(kill(Pid::from_raw(pid), Signal::try_from(signal)?)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use super::*;
+
+    #[test]
+    fn erasing_one_disk_spares_the_partitions_on_the_others() {
+        let contents = RefCell::new([vec!["log-0"], vec!["log-1", "log-2"]]);
+        let contains = |disk: &usize, name: &str| Ok(contents.borrow()[*disk].contains(&name));
+        let erase =
+            |disk: &usize| Ok(std::mem::take(&mut contents.borrow_mut()[*disk]).len() as u64);
+        let partitions = ["log-1", "log-0", "log-2"].map(str::to_owned);
+        let destroyed = erase_disk_with_replica(&[0, 1], &partitions, contains, erase).unwrap();
+        assert_eq!(destroyed.bytes, Some(2));
+        assert_eq!(destroyed.spared, ["log-0"]);
+    }
 }

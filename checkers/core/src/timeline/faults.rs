@@ -89,6 +89,12 @@ impl FaultWindow {
         self.targets.iter().any(|target| target == node)
     }
 
+    /// Returns whether the fault is known to have left the records of the partition `key` on `node` intact.
+    pub(crate) fn has_spared(&self, node: &str, key: &str) -> bool {
+        let spared = self.injection.spared.get(node);
+        spared.is_some_and(|keys| keys.iter().any(|spared| spared == key))
+    }
+
     /// Returns whether the fault blocked the traffic between replicas, and no other.
     pub fn blocks_replication(&self) -> bool {
         self.description.effect == FaultEffect::Partition

@@ -59,6 +59,8 @@ pub(crate) fn unfinished_faults(facts: &Facts<'_>) -> Option<NotTested> {
     faults_incomplete(facts.history)
 }
 
+/// Damage outlasts a successful start. A broker that has shut down cleanly trusts its files, and finds it
+/// only after a later crash.
 fn is_damaged(facts: &Facts<'_>, node: &str, time_ns: u64) -> bool {
     facts.timeline.faults.during(0, time_ns).any(|fault| {
         fault.has_target(node)

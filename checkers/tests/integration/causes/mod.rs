@@ -367,6 +367,21 @@ fn a_record_that_was_acknowledged_before_its_commit_is_never_permitted() {
 }
 
 #[test]
+fn a_fault_does_not_permit_the_loss_of_a_partition_that_it_spared() {
+    for (spared, valid, kind) in [("log-0", Invalid, LeaderChange), ("log-1", Valid, DiskLoss)] {
+        let spared = json!({"n1": [spared], "n2": [spared]});
+        let wipe =
+            |phase| json!({"id": 9, "phase": phase, "targets": ["n1", "n2"], "spared": spared});
+        Run::new(json!({}), &[1, 2])
+            .has_record(11, 1, &[1, 2])
+            .nemesis(12, "wipe", wipe("installed"))
+            .nemesis(14, "wipe", wipe("healed"))
+            .leads(17, 2, 1, &[2])
+            .assert(2, valid, kind);
+    }
+}
+
+#[test]
 fn a_wipe_does_not_permit_a_record_that_an_in_sync_replica_never_had() {
     for (log_end, valid, kind) in [(0, Invalid, LeaderChange), (1, Valid, DiskLoss)] {
         let follower = json!({"key": "log-0", "role": "follower", "leader": 1, "leader_epoch": 0, "isr": [1, 2], "leo": log_end});

@@ -11,8 +11,8 @@ use plimsoll_engine::system::{Layout, System};
 use plimsoll_engine::usage::{caused_by, unsupported, usage_error};
 use plimsoll_systems::client_library::AdapterProgram;
 use plimsoll_systems::{
-    ClusterSettings, Dependencies, Description, Kafka, MaintenanceTool, SystemChoice, TomlSystem,
-    has_kraft, has_zookeeper,
+    ClusterSettings, DYNAMIC_QUORUM_FROM, Dependencies, Description, Kafka, LOG_DIRS_FROM,
+    MaintenanceTool, SystemChoice, TomlSystem, has_kraft, has_zookeeper,
 };
 
 use plimsoll_spec::options::{Key, Options};
@@ -60,15 +60,15 @@ fn check_metadata_mode(system: &SystemChoice, kafka: &Kafka) -> anyhow::Result<(
 
 /// Verifies that the Kafka distribution supports the requested disks and quorum.
 fn check_topology(options: &Options, kafka: &Kafka) -> anyhow::Result<()> {
-    let (key, first_version) = if options.log_dirs > 1 && !kafka.has_log_dirs() {
-        (Key::LogDirs, "3.7")
-    } else if options.dynamic_quorum && !kafka.has_dynamic_quorum() {
-        (Key::DynamicQuorum, "3.9")
+    let (key, (major, minor)) = if options.log_dirs > 1 && !kafka.is_at_least(LOG_DIRS_FROM) {
+        (Key::LogDirs, LOG_DIRS_FROM)
+    } else if options.dynamic_quorum && !kafka.is_at_least(DYNAMIC_QUORUM_FROM) {
+        (Key::DynamicQuorum, DYNAMIC_QUORUM_FROM)
     } else {
         return Ok(());
     };
     let version = &kafka.version;
-    let message = format!("{key} requires Kafka {first_version} or later, and this is {version}");
+    let message = format!("{key} requires Kafka {major}.{minor} or later, and this is {version}");
     Err(caused_by([key.name()], unsupported(message)))
 }
 

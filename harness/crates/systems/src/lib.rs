@@ -64,7 +64,10 @@ pub use choice::SystemChoice;
 pub use dependencies::{Dependencies, has_java_and_maven};
 pub use description::{Description, Protocol, State, Template};
 pub use go_module::GoModule;
-pub use kafka::{Kafka, Maintenance, MaintenanceTool, kafka_tools};
+pub use kafka::{
+    DYNAMIC_QUORUM_FROM, Kafka, LOG_DIRS_FROM, Maintenance, MaintenanceTool, TIERED_STORAGE_FROM,
+    kafka_tools,
+};
 pub use kafka_version::{
     DEFAULT_VERSION, MinorVersion, PREVIOUS_VERSION, check_version, has_kraft, has_zookeeper,
     last_release, minor_version,

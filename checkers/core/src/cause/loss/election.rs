@@ -249,6 +249,7 @@ impl Election<'_> {
             };
             destroys
                 && fault.has_target(&name)
+                && !fault.has_spared(&name, self.key)
                 && !self.had_crashed(fault, &name)
                 && !self.has_discarded(fault, &name)
         })?;

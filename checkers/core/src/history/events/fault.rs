@@ -137,6 +137,9 @@ pub struct Injection {
     pub was_working: bool,
     /// The bytes that each node lost, if they were measured.
     pub bytes_lost: BTreeMap<String, u64>,
+    /// The partitions whose records each node still had afterwards, such as those on its other disks.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub spared: BTreeMap<String, Vec<String>>,
 }
 
 impl FaultEvent {

@@ -21,7 +21,7 @@ use super::guard::{Guard, Notice};
 use super::helper::{Helper, Request};
 use super::inspect::{ContainerInfo, inspect_one};
 use super::project::DisposableProject;
-use super::storage::{METADATA, NodeDir, NodeDirs, file_classes};
+use super::storage::{METADATA, NodeDir, NodeDirs};
 use super::zookeeper;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -180,6 +180,7 @@ impl Container {
         state.earlier_logs.push(log);
         Ok(DataDestroyed {
             bytes: volatile.is_empty().then_some(0),
+            spared: Vec::new(),
             evidence,
         })
     }
@@ -383,7 +384,7 @@ impl Target for Container {
                 .iter()
                 .map(|dir| dir.disk.clone())
                 .collect::<Option<_>>()?,
-            files: file_classes(),
+            files: self.dirs().first()?.files.clone(),
         })
     }
 
@@ -394,9 +395,7 @@ impl Target for Container {
             Erase::Disk(partitions) => (partitions, Vec::new()),
         };
         let storage = self.storage().ok_or(io::ErrorKind::Unsupported)?;
-        let disks = storage.disks_with_replica(partitions)?;
-        let bytes: Result<u64, _> = disks.iter().map(|disk| disk.wipe(&keep)).sum();
-        bytes.map(DataDestroyed::erased).map_err(io::Error::other)
+        storage.erase(partitions, &keep)
     }
 
     fn mark_damaged(&mut self, _: DataLoss) {

@@ -1,7 +1,9 @@
 //! Gives the copy the original's log directories, remote tier and kind of quorum.
 
 use plimsoll_spec::options::Setting;
-use plimsoll_systems::{MinorVersion, Topology, minor_version};
+use plimsoll_systems::{
+    DYNAMIC_QUORUM_FROM, LOG_DIRS_FROM, MinorVersion, TIERED_STORAGE_FROM, Topology, minor_version,
+};
 
 use super::LocalCopy;
 
@@ -12,12 +14,13 @@ const LOG_DIRS_MAX: u16 = 2;
 pub fn describe(original: Topology, copy: &mut LocalCopy) {
     if original.log_dirs > 1 {
         let count = original.log_dirs.min(LOG_DIRS_MAX);
-        set_from((3, 7), Setting::LogDirs(count), copy);
+        set_from(LOG_DIRS_FROM, Setting::LogDirs(count), copy);
     }
     if original.has_dynamic_quorum {
-        set_from((3, 9), Setting::DynamicQuorum(true), copy);
+        set_from(DYNAMIC_QUORUM_FROM, Setting::DynamicQuorum(true), copy);
     }
-    if original.has_remote_tier && set_from((3, 6), Setting::TieredStorage(true), copy) {
+    if original.has_remote_tier && set_from(TIERED_STORAGE_FROM, Setting::TieredStorage(true), copy)
+    {
         copy.differs(
             "remote tier",
             "your plugin and its store are not run or faulted. The copy has Kafka's LocalTieredStorage, which keeps the tier in a directory",

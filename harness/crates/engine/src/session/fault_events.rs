@@ -56,6 +56,7 @@ pub(super) fn installed(
             lasts_ms: Some(planned.lasts_ms).filter(|ms| *ms < UNTIL_HEALED_MS),
             was_working,
             bytes_lost: verified.bytes_lost,
+            spared: verified.spared,
         }),
     }
 }

@@ -10,7 +10,7 @@ use std::{fs, io};
 
 use plimsoll_nemesis::clock::Clock;
 use plimsoll_nemesis::faults::{DataLoss, FileClass};
-use plimsoll_nemesis::inject::{DataDestroyed, Erase, Storage, Target, disks_with_replica};
+use plimsoll_nemesis::inject::{DataDestroyed, Erase, Storage, Target, erase_disk_with_replica};
 use plimsoll_nemesis::lab::{Lab, Netns};
 
 use super::bounded_log::{self, BoundedLog};
@@ -267,11 +267,11 @@ impl Target for Node {
             Erase::Container => return Err(io::ErrorKind::Unsupported.into()),
         };
         let contains = |disk: &PathBuf, name: &str| disk.join(name).try_exists();
-        let mut bytes = 0;
-        for disk in disks_with_replica(&data.disk_paths(), partitions, contains)? {
-            require_inside(&disk, self.dir().unwrap_or(&self.spec.dir))?;
-            bytes += lock(&self.inner).machine.erase(&disk, &keep)?;
-        }
+        let erase = |disk: &PathBuf| {
+            require_inside(disk, self.dir().unwrap_or(&self.spec.dir))?;
+            lock(&self.inner).machine.erase(disk, &keep)
+        };
+        let destroyed = erase_disk_with_replica(&data.disk_paths(), partitions, contains, erase)?;
         if keep.is_empty() {
             let spec = NodeSpec {
                 has_lost_data: true,
@@ -279,7 +279,7 @@ impl Target for Node {
             };
             self.system.prepare(&spec, &self.layout).map_err(io_error)?;
         }
-        Ok(DataDestroyed::erased(bytes))
+        Ok(destroyed)
     }
 
     fn mark_damaged(&mut self, loss: DataLoss) {

@@ -15,6 +15,8 @@ struct Replica {
     local_start: Option<i64>,
     /// The log end that came with `local_start`.
     last_end: Option<i64>,
+    /// Whether it has been out of the ISR since it reported `last_end`.
+    has_lagged: bool,
     /// The truncations since it last rejoined the ISR.
     truncations: u32,
 }
@@ -81,9 +83,10 @@ impl Replicas {
         time_ns: u64,
         reached: &mut BTreeSet<Situation>,
     ) {
+        let is_out_of_sync = self.out_of_sync().any(|node| *node == poll.node);
         let replica = self.by_node.entry(poll.node.clone()).or_default();
         replica.id = poll.id;
-        replica.observe_local_start(report, reached);
+        replica.observe_local_start(report, is_out_of_sync, reached);
         if let Some(end) = report.log_end {
             let is_follower =
                 !report.is_leader() && report.leader_id.is_some() && report.leader_id != poll.id;
@@ -135,6 +138,7 @@ impl Replicas {
             if replica.id.is_some_and(has_joined) {
                 replica.truncations = 0;
             }
+            replica.has_lagged |= replica.id.is_some_and(|id| !next.isr.contains(&id));
         }
         self.deposed.take_if(|id| next.isr.contains(id));
     }
@@ -155,16 +159,24 @@ fn observe_successor(last: &Leadership, leader: Option<i64>, reached: &mut BTree
 }
 
 impl Replica {
-    /// A log that starts beyond its former end was not fetched, but started anew where the tier ends.
-    fn observe_local_start(&mut self, report: &ReplicaPoll, reached: &mut BTreeSet<Situation>) {
+    /// A log that starts beyond its former end was not fetched, but started anew where the tier ends. That
+    /// of a replica that has stayed in sync only looks so, after a long time between two polls.
+    fn observe_local_start(
+        &mut self,
+        report: &ReplicaPoll,
+        is_out_of_sync: bool,
+        reached: &mut BTreeSet<Situation>,
+    ) {
         let Some(start) = report.local_start else {
             return;
         };
         self.local_start = Some(start);
-        if self.last_end.is_some_and(|end| end < start) {
+        if self.has_lagged && self.last_end.is_some_and(|end| end < start) {
             reached.insert(Situation::RebuiltFromTier);
         }
-        self.last_end = report.log_end.or(self.last_end);
+        if report.log_end.is_some() {
+            (self.last_end, self.has_lagged) = (report.log_end, is_out_of_sync);
+        }
     }
 
     fn observe_log_end(&mut self, end: i64, is_follower: bool, reached: &mut BTreeSet<Situation>) {

@@ -146,3 +146,19 @@ fn the_last_replicas_are_lost_only_if_the_isr_has_shrunk_to_them() {
         assert_eq!(reaches(&ops, LastReplicaLost), is_reached, "{isr:?}");
     }
 }
+
+#[test]
+fn only_a_replica_that_has_left_the_isr_is_rebuilt_from_the_tier() {
+    let follower = |local_start: i64, leo: i64| {
+        let replica = json!({"key": "log-0", "role": "follower", "leader": 1, "leader_epoch": 0,
+            "leo": leo, "local_start": local_start});
+        event(
+            "observe",
+            json!({"node": "n2", "id": 2, "partitions": [replica]}),
+        )
+    };
+    for (isr, is_rebuilt) in [(&[1, 3][..], true), (&[1, 2, 3], false)] {
+        let ops = [follower(0, 9), report(1, (1, 0), isr, 50), follower(40, 50)];
+        assert_eq!(reaches(&ops, RebuiltFromTier), is_rebuilt);
+    }
+}

@@ -9,7 +9,9 @@ use plimsoll_nemesis::faults::{FaultKind, RequestAction};
 use plimsoll_run::group_config;
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 use plimsoll_systems::client_library::Library;
-use plimsoll_systems::{Description, check_version};
+use plimsoll_systems::{
+    DYNAMIC_QUORUM_FROM, Description, LOG_DIRS_FROM, TIERED_STORAGE_FROM, check_version,
+};
 use plimsoll_workloads::clients::library::Ready;
 use plimsoll_workloads::group::Churn;
 use rand::RngExt;
@@ -137,9 +139,9 @@ impl Subject {
                 self.names_client() && self.options.system.properties.can_be_simulated
             }
             Setting::BrokerConfig(_) => self.is_apache_kafka() || moves_to_kafka,
-            Setting::TieredStorage(_) => kafka_is_at_least(&self.options, (3, 6)),
-            Setting::LogDirs(_) => kafka_is_at_least(&self.options, (3, 7)),
-            Setting::DynamicQuorum(_) => kafka_is_at_least(&self.options, (3, 9)),
+            Setting::TieredStorage(_) => kafka_is_at_least(&self.options, TIERED_STORAGE_FROM),
+            Setting::LogDirs(_) => kafka_is_at_least(&self.options, LOG_DIRS_FROM),
+            Setting::DynamicQuorum(_) => kafka_is_at_least(&self.options, DYNAMIC_QUORUM_FROM),
             // Larger records would only slow the simulator down.
             Setting::RecordSize(_) => !capabilities(&self.options).has_virtual_time,
             // Two cores do not carry five JVMs.

@@ -22,9 +22,12 @@ use super::kafka_version::{MinorVersion, check_version};
 const ELR_FROM: MinorVersion = (4, 0);
 /// The first version that enables eligible leader replicas in new clusters.
 const ELR_DEFAULT_FROM: MinorVersion = (4, 1);
-const TIERED_STORAGE_FROM: MinorVersion = (3, 6);
-const LOG_DIRS_FROM: MinorVersion = (3, 7);
-const DYNAMIC_QUORUM_FROM: MinorVersion = (3, 9);
+/// The first version with tiered storage (KIP-405).
+pub const TIERED_STORAGE_FROM: MinorVersion = (3, 6);
+/// The first version in which a broker can have several log directories in KRaft mode (KIP-858).
+pub const LOG_DIRS_FROM: MinorVersion = (3, 7);
+/// The first version that can add and remove controllers (KIP-853).
+pub const DYNAMIC_QUORUM_FROM: MinorVersion = (3, 9);
 
 /// An installation of Apache Kafka.
 #[derive(Clone, Debug)]
@@ -75,14 +78,9 @@ impl Kafka {
         self.minor >= ELR_DEFAULT_FROM
     }
 
-    /// Returns whether this version can add and remove controllers (KIP-853).
-    pub fn has_dynamic_quorum(&self) -> bool {
-        self.minor >= DYNAMIC_QUORUM_FROM
-    }
-
-    /// Returns whether a broker can have several log directories in KRaft mode (KIP-858).
-    pub fn has_log_dirs(&self) -> bool {
-        self.minor >= LOG_DIRS_FROM
+    /// Returns whether this is the version `first` or a later one.
+    pub fn is_at_least(&self, first: MinorVersion) -> bool {
+        self.minor >= first
     }
 
     /// Returns the class path of `LocalTieredStorage`, with which Kafka's authors test tiered storage
@@ -93,8 +91,9 @@ impl Kafka {
     pub fn tier_plugin(&self) -> anyhow::Result<String> {
         let version = &self.version;
         if self.minor < TIERED_STORAGE_FROM {
+            let (major, minor) = TIERED_STORAGE_FROM;
             bail!(unsupported(format!(
-                "Kafka {version} has no tiered storage; use 3.6 or later, or remove `tiered-storage`"
+                "Kafka {version} has no tiered storage; use {major}.{minor} or later, or remove `tiered-storage`"
             )));
         }
         let libs = jars::resolve_tier_plugin(version, self.minor)?;

@@ -150,8 +150,9 @@ impl Progress {
             Task::ReplaceDisk(partitions) => {
                 let destroyed = node.erase(Erase::Disk(partitions))?;
                 node.mark_damaged(DataLoss::Any);
-                let names = self.verified.targets.iter().cloned();
-                self.verified.bytes_lost.extend(names.zip(destroyed.bytes));
+                if let Some(name) = self.verified.targets.first().cloned() {
+                    self.verified.add_loss(&name, destroyed);
+                }
                 "formatted an empty disk"
             }
             Task::Admin(_) => return Ok(None),

@@ -8,8 +8,8 @@ use std::process::{Child, Command, Stdio};
 
 use plimsoll_engine::system::{die_with_thread, excerpt};
 
-use crate::Kafka;
 use crate::client_library::compile_all;
+use crate::{DYNAMIC_QUORUM_FROM, Kafka};
 
 /// The name and the source of each class.
 const MAINTENANCE: (&str, &str) = ("Maintenance", include_str!("Maintenance.java"));
@@ -29,7 +29,7 @@ impl MaintenanceTool {
     /// # Errors
     /// If `javac` is missing or compilation fails.
     pub fn compile(kafka: &Kafka) -> anyhow::Result<Self> {
-        let (main_class, classes) = if kafka.has_dynamic_quorum() {
+        let (main_class, classes) = if kafka.is_at_least(DYNAMIC_QUORUM_FROM) {
             (VOTERS.0, compile_all(kafka, &[VOTERS, MAINTENANCE])?)
         } else {
             (MAINTENANCE.0, compile_all(kafka, &[MAINTENANCE])?)
