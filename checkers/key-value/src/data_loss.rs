@@ -45,6 +45,7 @@ impl Failures {
         let quorum = Quorum {
             copies: store.copies.unwrap_or(indexed.nodes.len() / 2 + 1),
             replicas: &[],
+            partition: None,
             vulnerable_to: &store.vulnerable_to,
         };
         let has_primary = timeline.leaders.were_observed() && !store.mode.starts_with("quorum");

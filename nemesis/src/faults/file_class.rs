@@ -21,11 +21,6 @@ pub enum FileClass {
 }
 
 impl FileClass {
-    /// Returns whether such a file can be a part of a partition's log.
-    pub fn holds_records(self) -> bool {
-        matches!(self, Self::Records | Self::InternalTopic)
-    }
-
     /// Returns the name used in scenario files and system descriptions.
     pub fn name(self) -> &'static str {
         match self {

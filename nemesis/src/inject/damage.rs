@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::path::{Path, PathBuf};
 
 use super::data_loss::storage;
 use super::error::InjectError;
@@ -51,12 +52,12 @@ impl Nemesis for DamageNemesis {
                 damage_any(&storage, &classes, planned.fault.kind(), seed)
             });
             let failed = |error| InjectError::not_verified(planned, format!("{name}: {error}"));
-            if let Some((class, proof)) = damaged.map_err(failed)? {
+            if let Some((class, Damage { path, proof })) = damaged.map_err(failed)? {
                 target.mark_damaged(DataLoss::Any);
                 verified.file = Some(class);
-                if !class.holds_records() {
-                    let partitions = selector.partitions(view);
-                    verified.spared.insert(name.clone(), partitions);
+                let spared = spared(class, &path, selector.partitions(view));
+                if !spared.is_empty() {
+                    verified.spared.insert(name.clone(), spared);
                 }
                 verified.targets.push(name.clone());
                 evidence.push(format!("{name}: {proof}"));
@@ -77,6 +78,30 @@ impl Nemesis for DamageNemesis {
                 .map_err(|error| InjectError::io(format!("restarting {name}"), error))?;
         }
         Ok(HealReport::default())
+    }
+}
+
+/// A file that has been damaged.
+struct Damage {
+    /// Relative to the root of its disk.
+    path: PathBuf,
+    proof: String,
+}
+
+/// Returns those of `partitions` whose records do not depend on the file of this `class` at `path`.
+fn spared(class: FileClass, path: &Path, partitions: Vec<String>) -> Vec<String> {
+    match class {
+        FileClass::Records => {
+            let has_file = |partition: &String| path.iter().any(|name| name == partition.as_str());
+            let (hit, others): (Vec<_>, Vec<_>) = partitions.into_iter().partition(has_file);
+            // Not every system names its directories after the partitions.
+            if hit.is_empty() { Vec::new() } else { others }
+        }
+        // Such a topic says which records of any partition are committed, or where they are in the tier.
+        FileClass::InternalTopic => Vec::new(),
+        FileClass::Index | FileClass::Checkpoint | FileClass::Snapshot | FileClass::Metadata => {
+            partitions
+        }
     }
 }
 
@@ -104,13 +129,13 @@ fn classes(storage: &Storage, named: Option<FileClass>, salt: u64) -> Vec<FileCl
     chosen.into_iter().chain([FileClass::Records]).collect()
 }
 
-/// Damages a file of the first of `classes` that has any data. Returns that class and the evidence.
+/// Damages a file of the first of `classes` that has any data. Returns that class and the file.
 fn damage_any(
     storage: &Storage,
     classes: &[FileClass],
     kind: FaultKind,
     seed: u64,
-) -> io::Result<Option<(FileClass, String)>> {
+) -> io::Result<Option<(FileClass, Damage)>> {
     let mut disks = storage.disks.clone();
     let first = seed % disks.len().max(1) as u64;
     disks.rotate_left(first as usize);
@@ -119,8 +144,8 @@ fn damage_any(
             continue;
         };
         for disk in &disks {
-            if let Some(proof) = damage(disk, patterns, kind, seed).map_err(io::Error::other)? {
-                return Ok(Some((*class, proof)));
+            if let Some(file) = damage(disk, patterns, kind, seed).map_err(io::Error::other)? {
+                return Ok(Some((*class, file)));
             }
         }
     }
@@ -132,15 +157,46 @@ fn damage(
     patterns: &[String],
     kind: FaultKind,
     seed: u64,
-) -> Result<Option<String>, DiskError> {
+) -> Result<Option<Damage>, DiskError> {
     if kind == FaultKind::Truncate {
         return Ok(disk.truncate(patterns, seed)?.map(|cut| {
             let (path, lost, size) = (cut.path.display(), cut.bytes_lost, cut.size);
-            format!("{path} lost {lost} bytes, and has {size} left")
+            let proof = format!("{path} lost {lost} bytes, and has {size} left");
+            Damage {
+                path: cut.path,
+                proof,
+            }
         }));
     }
     Ok(disk.flip_bit(patterns, seed)?.map(|flipped| {
         let (bit, offset, path) = (flipped.bit, flipped.offset, flipped.path.display());
-        format!("bit {bit} of byte {offset} in {path} reads back inverted")
+        let proof = format!("bit {bit} of byte {offset} in {path} reads back inverted");
+        Damage {
+            path: flipped.path,
+            proof,
+        }
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn damage_spares_the_partitions_that_do_not_depend_on_the_file() {
+        let cases: [(_, _, &[&str]); 4] = [
+            (FileClass::Records, "log-1/0.log", &["log-0"]),
+            (FileClass::Records, "kafka/log/1_7/0.log", &[]),
+            (FileClass::InternalTopic, "__transaction_state-0/0.log", &[]),
+            (FileClass::Index, "log-1/0.index", &["log-0", "log-1"]),
+        ];
+        for (class, path, expected) in cases {
+            let partitions = ["log-0", "log-1"].map(str::to_owned).into();
+            assert_eq!(
+                spared(class, Path::new(path), partitions),
+                expected,
+                "{path}"
+            );
+        }
+    }
 }

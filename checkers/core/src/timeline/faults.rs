@@ -89,10 +89,10 @@ impl FaultWindow {
         self.targets.iter().any(|target| target == node)
     }
 
-    /// Returns whether the fault is known to have left the records of the partition `key` on `node` intact.
-    pub(crate) fn has_spared(&self, node: &str, key: &str) -> bool {
-        let spared = self.injection.spared.get(node);
-        spared.is_some_and(|keys| keys.iter().any(|spared| spared == key))
+    /// Returns whether the fault hit `node`, and is not known to have spared its replica of the partition `key`.
+    pub(crate) fn has_hit_replica(&self, node: &str, key: &str) -> bool {
+        let mut spared = self.injection.spared.get(node).into_iter().flatten();
+        self.has_target(node) && !spared.any(|spared| spared == key)
     }
 
     /// Returns whether the fault blocked the traffic between replicas, and no other.

@@ -382,6 +382,21 @@ fn a_fault_does_not_permit_the_loss_of_a_partition_that_it_spared() {
 }
 
 #[test]
+fn raft_does_not_permit_the_loss_of_a_partition_that_a_fault_spared() {
+    for (spared, valid, kind) in [("log-0", Invalid, Unknown), ("log-1", Valid, DiskLoss)] {
+        let spared = json!({"n1": [spared], "n2": [spared]});
+        let wipe =
+            |phase| json!({"id": 9, "phase": phase, "targets": ["n1", "n2"], "spared": spared});
+        Run::new(json!({"mode": "raft"}), ALL)
+            .leads(2, 2, 0, ALL)
+            .leads(2, 3, 0, ALL)
+            .nemesis(20, "wipe", wipe("installed"))
+            .nemesis(21, "wipe", wipe("healed"))
+            .assert(1, valid, kind);
+    }
+}
+
+#[test]
 fn a_wipe_does_not_permit_a_record_that_an_in_sync_replica_never_had() {
     for (log_end, valid, kind) in [(0, Invalid, LeaderChange), (1, Valid, DiskLoss)] {
         let follower = json!({"key": "log-0", "role": "follower", "leader": 1, "leader_epoch": 0, "isr": [1, 2], "leo": log_end});

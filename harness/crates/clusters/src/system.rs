@@ -12,7 +12,7 @@ use plimsoll_engine::usage::{caused_by, unsupported, usage_error};
 use plimsoll_systems::client_library::AdapterProgram;
 use plimsoll_systems::{
     ClusterSettings, DYNAMIC_QUORUM_FROM, Dependencies, Description, Kafka, LOG_DIRS_FROM,
-    MaintenanceTool, SystemChoice, TomlSystem, has_kraft, has_zookeeper,
+    MaintenanceTool, SystemChoice, TIERED_STORAGE_FROM, TomlSystem, has_kraft, has_zookeeper,
 };
 
 use plimsoll_spec::options::{Key, Options};
@@ -58,10 +58,12 @@ fn check_metadata_mode(system: &SystemChoice, kafka: &Kafka) -> anyhow::Result<(
     }
 }
 
-/// Verifies that the Kafka distribution supports the requested disks and quorum.
+/// Verifies that the Kafka distribution supports the requested disks, tier and quorum.
 fn check_topology(options: &Options, kafka: &Kafka) -> anyhow::Result<()> {
     let (key, (major, minor)) = if options.log_dirs > 1 && !kafka.is_at_least(LOG_DIRS_FROM) {
         (Key::LogDirs, LOG_DIRS_FROM)
+    } else if options.tiered_storage && !kafka.is_at_least(TIERED_STORAGE_FROM) {
+        (Key::TieredStorage, TIERED_STORAGE_FROM)
     } else if options.dynamic_quorum && !kafka.is_at_least(DYNAMIC_QUORUM_FROM) {
         (Key::DynamicQuorum, DYNAMIC_QUORUM_FROM)
     } else {

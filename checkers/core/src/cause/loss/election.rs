@@ -248,8 +248,7 @@ impl Election<'_> {
                 DataLoss::Volatile | DataLoss::Any => true,
             };
             destroys
-                && fault.has_target(&name)
-                && !fault.has_spared(&name, self.key)
+                && fault.has_hit_replica(&name, self.key)
                 && !self.had_crashed(fault, &name)
                 && !self.has_discarded(fault, &name)
         })?;
@@ -312,7 +311,9 @@ impl Election<'_> {
                 .eligible()
                 .is_some_and(|isr| isr.members.contains(&self.leader))
             && !faults.any(|fault| {
-                fault.description.can_destroy_data() && fault.has_target(&name) && !is_uncut(fault)
+                fault.description.can_destroy_data()
+                    && fault.has_hit_replica(&name, self.key)
+                    && !is_uncut(fault)
             })
     }
 

@@ -20,21 +20,29 @@ pub struct Quorum<'a> {
     pub copies: usize,
     /// The nodes that have a replica. Empty if that is not known.
     pub replicas: &'a [&'a str],
+    /// The partition that has the write, or `None` if any data of a node can matter.
+    pub partition: Option<&'a str>,
     /// The kinds of data loss that can destroy a copy.
     pub vulnerable_to: &'a [DataLoss],
 }
 
 impl Quorum<'_> {
+    fn is_replica(&self, node: &str) -> bool {
+        self.replicas.is_empty() || self.replicas.contains(&node)
+    }
+
     fn targets<'f>(&self, faults: impl Iterator<Item = &'f FaultWindow>) -> usize {
         let targets = faults.flat_map(|fault| &fault.targets);
-        let replicas = targets
-            .filter(|node| self.replicas.is_empty() || self.replicas.contains(&node.as_str()));
-        BTreeSet::from_iter(replicas).len()
+        BTreeSet::from_iter(targets.filter(|node| self.is_replica(node))).len()
     }
 
     fn is_damaged_by(&self, fault: &FaultWindow) -> bool {
+        let mut replicas = fault.targets.iter().filter(|node| self.is_replica(node));
         self.vulnerable_to.contains(&fault.description.data_loss)
-            && self.targets(std::iter::once(fault)) > 0
+            && replicas.any(|node| {
+                self.partition
+                    .is_none_or(|key| fault.has_hit_replica(node, key))
+            })
     }
 }
 

@@ -255,6 +255,7 @@ fn majority<'a>(
     Quorum {
         copies: usize::from(settings.replication_factor / 2 + 1),
         replicas,
+        partition: None,
         vulnerable_to,
     }
 }
@@ -282,7 +283,7 @@ impl Search<'_> {
 
     fn explain_by_protocol(&self, settings: &Settings) -> LossCause {
         if settings.mode == Replication::Raft {
-            return self.explain_by_quorum(settings);
+            return self.explain_by_quorum(settings, Some(self.key));
         }
         let origins = self.origins().into_iter();
         let causes = origins.map(|origin| self.explain(settings, origin));
@@ -621,7 +622,7 @@ impl Search<'_> {
         })
     }
 
-    fn explain_by_quorum(&self, settings: &Settings) -> LossCause {
+    fn explain_by_quorum(&self, settings: &Settings, partition: Option<&str>) -> LossCause {
         let missing = self.missing;
         // Raft's term numbers can start over after a loss of data, so terms are selected by their
         // start time instead of their number.
@@ -634,13 +635,17 @@ impl Search<'_> {
             .fold(missing.gone_ns(), u64::min);
         let leaders = self.timeline.leaders.of(self.key);
         let replicas = Vec::from_iter(leaders.into_iter().flat_map(PartitionLeaders::replicas));
-        let quorum = majority(settings, &replicas, vulnerable_to(settings));
+        let quorum = Quorum {
+            partition,
+            ..majority(settings, &replicas, vulnerable_to(settings))
+        };
         self.timeline
             .explain_quorum_loss(quorum, missing.sent_ns, gone_ns)
     }
 
     fn explain_vanished(&self, settings: &Settings) -> LossCause {
-        let cause = self.explain_by_quorum(settings);
+        // A topic vanishes with its metadata, even if its records were spared.
+        let cause = self.explain_by_quorum(settings, None);
         let evidence = format!("{} No node had {} afterward.", cause.evidence, self.key);
         let kind = if cause.kind.is_storage() {
             cause.kind

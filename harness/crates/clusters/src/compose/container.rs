@@ -3,6 +3,7 @@
 //! Restart policies are never changed. Docker does not apply them to a container that was sent
 //! SIGKILL or its stop signal through the API, so a killed node stays down until it is healed.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex};
@@ -12,7 +13,7 @@ use anyhow::Context;
 use nix::sys::signal::Signal;
 use plimsoll_engine::mutex::lock;
 use plimsoll_engine::system::{AttachedNode, Reaction, Supervisor, exit_cause};
-use plimsoll_nemesis::faults::DataLoss;
+use plimsoll_nemesis::faults::{DataLoss, FileClass};
 use plimsoll_nemesis::inject::{DataDestroyed, Erase, Storage, Target};
 use plimsoll_nemesis::lab::{Attachment, Netns};
 
@@ -37,6 +38,8 @@ pub(crate) struct Supervision {
     /// Present if this run started the containers, and so may replace them.
     pub project: Option<DisposableProject>,
     pub dirs: NodeDirs,
+    /// Globs for each class of file in those directories.
+    pub files: BTreeMap<FileClass, Vec<String>>,
 }
 
 #[derive(Default)]
@@ -378,14 +381,10 @@ impl Target for Container {
     }
 
     fn storage(&self) -> Option<Storage> {
-        Some(Storage {
-            disks: self
-                .dirs()
-                .iter()
-                .map(|dir| dir.disk.clone())
-                .collect::<Option<_>>()?,
-            files: self.dirs().first()?.files.clone(),
-        })
+        let disks = self.dirs().iter().map(|dir| dir.disk.clone());
+        let disks: Vec<_> = disks.collect::<Option<_>>()?;
+        let files = self.supervision.files.clone();
+        (!disks.is_empty()).then_some(Storage { disks, files })
     }
 
     fn erase(&mut self, scope: Erase<'_>) -> io::Result<DataDestroyed> {

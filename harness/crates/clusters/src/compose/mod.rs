@@ -186,7 +186,7 @@ impl ComposeCluster {
             }
             _ => Vec::new(),
         };
-        let containers = supervise(&topology, &helper, &guard, project, dirs);
+        let containers = supervise(&topology, &helper, &guard, project, dirs)?;
         Ok(ComposeCluster {
             run_id,
             is_in_place: options.is_in_place,
@@ -582,6 +582,7 @@ fn take_instances(
         retry_starts_for: Duration::ZERO,
         project: None,
         dirs: NodeDirs::new(),
+        files: BTreeMap::new(),
     });
     let numbered = containers.iter().zip(1..);
     Ok(numbered
@@ -595,7 +596,7 @@ fn supervise(
     guard: &Arc<Guard>,
     project: Option<DisposableProject>,
     dirs: NodeDirs,
-) -> Vec<Container> {
+) -> anyhow::Result<Vec<Container>> {
     let is_kraft =
         topology.has_quorum() && topology.backup.as_deref().is_none_or(Topology::has_quorum);
     let retry_starts_for = if is_kraft {
@@ -609,11 +610,12 @@ fn supervise(
         retry_starts_for,
         project,
         dirs,
+        files: storage::file_classes()?,
     });
-    topology
-        .all_nodes()
-        .map(|(spec, member)| Container::new(&spec.name, &member.container, &supervision))
-        .collect()
+    let nodes = topology.all_nodes();
+    let containers =
+        nodes.map(|(spec, member)| Container::new(&spec.name, &member.container, &supervision));
+    Ok(containers.collect())
 }
 
 #[cfg(test)]

@@ -43,7 +43,7 @@ pub(crate) const METADATA: [&str; 10] = [
 ];
 
 /// Returns globs for each class of file. Those other than the records are the ones that Kafka has.
-fn file_classes() -> anyhow::Result<BTreeMap<FileClass, Vec<String>>> {
+pub(super) fn file_classes() -> anyhow::Result<BTreeMap<FileClass, Vec<String>>> {
     let mut files = Description::built_in("kafka")?.other_files;
     files.insert(FileClass::Records, RECORD_FILES.map(str::to_owned).into());
     Ok(files)
@@ -61,8 +61,6 @@ pub struct NodeDir {
     pub is_persistent: bool,
     /// The file system under it, if the run has storage faults.
     pub disk: Option<Arc<Disk>>,
-    /// Globs for each class of file on that file system.
-    pub files: BTreeMap<FileClass, Vec<String>>,
 }
 
 /// The data directories of the nodes, by compose service.
@@ -81,7 +79,6 @@ pub(crate) fn node_dirs(topology: &Topology) -> NodeDirs {
             path: path.to_owned(),
             is_persistent: container.persists(path),
             disk: None,
-            files: BTreeMap::new(),
         });
         (container.service().to_owned(), dirs.collect())
     };
@@ -104,7 +101,6 @@ pub fn attach(
     );
     zookeeper::end_sessions(topology)?;
     docker(&[&["stop", "-t", "0"], &ids[..]].concat())?;
-    let files = file_classes()?;
     let mut number = 0;
     for Member { container, .. } in topology.members() {
         for dir in dirs.get_mut(container.service()).into_iter().flatten() {
@@ -116,7 +112,6 @@ pub fn attach(
                 ..config.clone()
             };
             dir.disk = Some(Arc::new(volume.mount(&copy, &config)?));
-            dir.files.clone_from(&files);
             project.bind(container.service(), &volume.host_path.join(copy), &dir.path);
         }
     }

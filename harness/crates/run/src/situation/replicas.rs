@@ -83,10 +83,9 @@ impl Replicas {
         time_ns: u64,
         reached: &mut BTreeSet<Situation>,
     ) {
-        let is_out_of_sync = self.out_of_sync().any(|node| *node == poll.node);
         let replica = self.by_node.entry(poll.node.clone()).or_default();
         replica.id = poll.id;
-        replica.observe_local_start(report, is_out_of_sync, reached);
+        replica.observe_local_start(report, reached);
         if let Some(end) = report.log_end {
             let is_follower =
                 !report.is_leader() && report.leader_id.is_some() && report.leader_id != poll.id;
@@ -134,11 +133,12 @@ impl Replicas {
             self.deposed = last.leader_id;
         }
         let has_joined = |id: i64| next.isr.contains(&id) && !last.isr.contains(&id);
+        let has_stayed = |id: i64| next.isr.contains(&id) && last.isr.contains(&id);
         for replica in self.by_node.values_mut() {
             if replica.id.is_some_and(has_joined) {
                 replica.truncations = 0;
             }
-            replica.has_lagged |= replica.id.is_some_and(|id| !next.isr.contains(&id));
+            replica.has_lagged |= replica.id.is_some_and(|id| !has_stayed(id));
         }
         self.deposed.take_if(|id| next.isr.contains(id));
     }
@@ -161,12 +161,7 @@ fn observe_successor(last: &Leadership, leader: Option<i64>, reached: &mut BTree
 impl Replica {
     /// A log that starts beyond its former end was not fetched, but started anew where the tier ends. That
     /// of a replica that has stayed in sync only looks so, after a long time between two polls.
-    fn observe_local_start(
-        &mut self,
-        report: &ReplicaPoll,
-        is_out_of_sync: bool,
-        reached: &mut BTreeSet<Situation>,
-    ) {
+    fn observe_local_start(&mut self, report: &ReplicaPoll, reached: &mut BTreeSet<Situation>) {
         let Some(start) = report.local_start else {
             return;
         };
@@ -175,7 +170,7 @@ impl Replica {
             reached.insert(Situation::RebuiltFromTier);
         }
         if report.log_end.is_some() {
-            (self.last_end, self.has_lagged) = (report.log_end, is_out_of_sync);
+            (self.last_end, self.has_lagged) = (report.log_end, false);
         }
     }
 

@@ -11,7 +11,6 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, bail};
-use plimsoll_engine::usage::unsupported;
 
 pub use self::maintenance::{Maintenance, MaintenanceTool};
 pub use self::tools::kafka_tools;
@@ -87,16 +86,9 @@ impl Kafka {
     /// (KIP-405). It keeps the remote tier in a directory. Downloads it if necessary.
     ///
     /// # Errors
-    /// If this version has no tiered storage, or the download fails.
+    /// If the download fails, as it does for a version before [`TIERED_STORAGE_FROM`].
     pub fn tier_plugin(&self) -> anyhow::Result<String> {
-        let version = &self.version;
-        if self.minor < TIERED_STORAGE_FROM {
-            let (major, minor) = TIERED_STORAGE_FROM;
-            bail!(unsupported(format!(
-                "Kafka {version} has no tiered storage; use {major}.{minor} or later, or remove `tiered-storage`"
-            )));
-        }
-        let libs = jars::resolve_tier_plugin(version, self.minor)?;
+        let libs = jars::resolve_tier_plugin(&self.version, self.minor)?;
         Ok(format!("{}/*", libs.display()))
     }
 
