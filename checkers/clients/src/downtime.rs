@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use plimsoll_checkers_core::history::Outcome;
-use plimsoll_checkers_core::history::pipeline::{DeepBacklog, Offsets};
+use plimsoll_checkers_core::history::pipeline::{DeepBacklog, Offsets, Resent};
 use plimsoll_checkers_core::measures::{MIN_OUTAGE_NS, PartitionOutages, Spans, TopicOutages};
 use plimsoll_checkers_core::statistics::quantile;
 
@@ -75,6 +75,10 @@ pub(super) fn of_consumers(facts: &Facts<'_>) -> PartitionOutages {
     let Some(period_ns) = steady_input_period(facts) else {
         return PartitionOutages::default();
     };
+    // A join may hold back its commits until the harness sends a missing part again, which is no downtime.
+    if facts.history.observations::<Resent>().next().is_some() {
+        return PartitionOutages::default();
+    }
     let sends = sends_by_partition(facts);
     let work_ns = backlog_work(facts);
     let advances = advances_by_partition(facts).into_iter();
@@ -301,6 +305,20 @@ mod tests {
         }
         run.push(commit(offsets(4, 30 * inputs_per_step)).to_op());
         History::new(Some(run.header), run.ops).unwrap()
+    }
+
+    #[test]
+    fn a_wait_for_a_part_that_the_harness_sent_late_is_not_measured() {
+        assert!(downtime_beside_ms(0, 1).is_some());
+        let history = history_with_backlog(0, 1, None);
+        let mut ops = history.ops().to_vec();
+        let last = ops.last().unwrap();
+        let mut resent = Resent { ids: vec![1] }.to_op();
+        (resent.index, resent.time) = (last.index + 1, last.time);
+        ops.push(resent);
+        let history = History::new(history.header().cloned(), ops).unwrap();
+        let outages = of_consumers(&Facts::new(&history, &Timeline::new(&history)).unwrap());
+        assert_eq!(outages.worst_ms(), None);
     }
 
     #[test]

@@ -109,6 +109,9 @@ impl GroupTracker {
         let unless = |holds: bool, state: &str| (!holds).then(|| state.to_owned());
         match state {
             ApplicationState::Processing => self.not_processing(since_ns),
+            ApplicationState::Progress if self.lacks_part() => {
+                unless(self.output_ns() > since_ns, "there is no new output")
+            }
             ApplicationState::Progress => self
                 .lagging(since_ns)
                 .map(|key| format!("{key} has no new commit")),
@@ -212,6 +215,11 @@ impl GroupTracker {
         })
     }
 
+    fn lacks_part(&self) -> bool {
+        self.application_report()
+            .is_some_and(|report| report.lacks_part)
+    }
+
     fn is_sending_backlog(&self) -> bool {
         self.application.as_ref().is_some_and(|application| {
             application.report.is_sending_backlog || !application.orders.feeds.is_empty()
@@ -300,6 +308,32 @@ mod tests {
             group.now_ns = now_ms * MS;
             let unmet = group.unmet(ApplicationState::CommitInterval, 0, 0);
             assert_eq!(unmet.is_none(), is_over, "at {now_ms} ms");
+        }
+    }
+
+    #[test]
+    fn a_join_that_lacks_a_part_makes_progress_without_a_commit() {
+        let offsets = |offset| BTreeMap::from([("input-0".to_owned(), offset)]);
+        for (lacks_part, outputs, has_progressed) in
+            [(true, 2, true), (true, 1, false), (false, 2, false)]
+        {
+            let mut group = GroupTracker::default();
+            let report = GroupReport {
+                committed: offsets(5),
+                ..GroupReport::default()
+            };
+            group.observe(report, SECOND);
+            for (second, outputs) in [(1, 1), (3, outputs)] {
+                group.now_ns = second * SECOND;
+                group.observe_application(ApplicationReport {
+                    ends: offsets(20),
+                    outputs,
+                    lacks_part,
+                    ..Default::default()
+                });
+            }
+            let unmet = group.unmet(ApplicationState::Progress, 2 * SECOND, 0);
+            assert_eq!(unmet.is_none(), has_progressed, "{lacks_part} {outputs}");
         }
     }
 

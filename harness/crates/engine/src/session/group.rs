@@ -100,6 +100,8 @@ pub struct ApplicationReport {
     /// Whether it is still undecided whether the application can finish a batch of the full
     /// backlog.
     pub awaits_batch: bool,
+    /// Whether a part of a join could not be written. A correct application may commit nothing until it is.
+    pub lacks_part: bool,
     /// The time that an instance took to start without faults, if it is known.
     pub start_ms: Option<u64>,
 }

@@ -50,6 +50,8 @@ pub(super) struct Observed {
     /// The extra input that the scenario has asked for.
     pub feeds: VecDeque<Feed>,
     pub backlog: Backlog,
+    /// Whether a part of a join has not been acknowledged. It is sent again only after the faults.
+    pub lacks_part: bool,
     pub batches: Batches,
     /// What the subject has sent and committed so far.
     pub writes: Writes,

@@ -38,6 +38,7 @@ async fn report(cx: &PipelineContext) {
         awaits_backlog: cx.awaits_backlog(),
         is_sending_backlog: cx.is_sending_backlog(),
         awaits_batch: super::batches::awaits_batch(cx),
+        lacks_part: cx.observed.borrow().lacks_part,
         start_ms: control_runs.and_then(|runs| runs.start_ms),
     };
     let ApplicationOrders { silenced, feeds } = cx

@@ -51,7 +51,11 @@ impl PartitionWriter {
                     self.ledger.borrow_mut().acked.extend(&ids);
                     self.pause(ids.len()).await;
                 }
-                Outcome::Fail | Outcome::Info => sleep(BACKOFF).await,
+                Outcome::Fail | Outcome::Info => {
+                    let is_part = self.cx.join().is_used();
+                    self.cx.observed.borrow_mut().lacks_part |= is_part;
+                    sleep(BACKOFF).await;
+                }
             }
         }
         Ok(())
