@@ -11,6 +11,7 @@ use crate::inject::Nemesis;
 /// Names other than groups that already have a meaning in `--faults` or as nemesis ops in a history.
 const RESERVED_NAMES: &[&str] = &[
     "all",
+    "dir-offline",
     "disagree",
     "instance-exit",
     "instance-start",

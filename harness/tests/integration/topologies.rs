@@ -129,3 +129,18 @@ fn nightly_a_broker_that_refuses_its_damaged_metadata_is_an_outage() {
     assert_eq!(verdict["result"], "outage-permitted", "{verdict:#}");
     assert_eq!(verdict["anomaly_counts"]["failed-restart"], 1);
 }
+
+#[test]
+#[ignore = "requires Java, Maven and FUSE"]
+fn nightly_a_disk_that_is_refused_for_its_damaged_checkpoint_is_an_outage() {
+    // With this salt, the fault hits the high watermarks on the disk with the replica.
+    let (sandbox, code, verdict) = run(
+        "--set log-dirs=2",
+        r#"{ inject = "kill", how = "term", target = "B" },
+        { wait = "out-of-isr", target = "B" },
+        { inject = "truncate", file = "checkpoint", target = "B", salt = 1 },"#,
+    );
+    assert_eq!(code, 0, "{verdict:#}");
+    assert_eq!(verdict["result"], "outage-permitted", "{verdict:#}");
+    assert_has(&sandbox, "report.md", &["took a disk offline"]);
+}

@@ -15,6 +15,6 @@ pub use fault_goal::FaultCoverage;
 pub use reason::Reason;
 pub use recorded_run::{add_run_coverage, discard_findings_if_harness_failed, unfinished};
 pub use run_status::{
-    UNRELIABLE_RUN, describe_failed_restart, failed_fault_kinds, failed_restart, faults_incomplete,
+    FailedRestart, UNRELIABLE_RUN, failed_fault_kinds, failed_restart, faults_incomplete,
     harness_failure, missing_features, recorded_reason, steps_incomplete, stopped,
 };

@@ -5,22 +5,35 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{NotTested, Reason};
 use crate::history::events::{
-    AfterExit, FaultEvent, FaultPhase, HarnessFailed, MissingFeature, NodeExit, ProducerFailed,
-    ScenarioIncomplete, Stopped,
+    AfterExit, DirOffline, FaultEvent, FaultPhase, HarnessFailed, MissingFeature, NodeExit,
+    ProducerFailed, ScenarioIncomplete, Stopped,
 };
 use crate::history::{History, Observation, Op};
 
-/// Returns the last exit of a node that stayed down, if `op` records one.
-pub fn failed_restart(op: &Op) -> Option<NodeExit> {
-    NodeExit::from_op(op).filter(|exit| exit.next == AfterExit::GaveUp)
+/// A node that did not come back from a storage fault with all of its replicas.
+pub struct FailedRestart {
+    /// The node's name.
+    pub node: String,
+    /// What it did instead.
+    pub reason: Reason,
 }
 
-/// Describes a failed restart in a clause that quotes the node's log.
-pub fn describe_failed_restart(exit: &NodeExit) -> Reason {
-    Reason::FailedRestart {
-        node: exit.node.clone(),
-        cause: exit.cause.clone(),
+/// Returns the node that stayed down or keeps a log directory offline, if `op` records one.
+pub fn failed_restart(op: &Op) -> Option<FailedRestart> {
+    if let Some(DirOffline { node, dir }) = DirOffline::from_op(op) {
+        let reason = Reason::DirOffline {
+            node: node.clone(),
+            dir,
+        };
+        return Some(FailedRestart { node, reason });
     }
+    let NodeExit { node, cause, .. } =
+        NodeExit::from_op(op).filter(|exit| exit.next == AfterExit::GaveUp)?;
+    let reason = Reason::FailedRestart {
+        node: node.clone(),
+        cause,
+    };
+    Some(FailedRestart { node, reason })
 }
 
 /// The reason given for not counting a finding after a harness failure.
@@ -33,8 +46,8 @@ pub fn harness_failure(history: &History) -> Option<String> {
 
 /// Explains why the planned faults were not completed, if they were not. Such a run is never valid.
 pub fn faults_incomplete(history: &History) -> Option<NotTested> {
-    if let Some(exit) = history.ops().iter().find_map(failed_restart) {
-        return Some(describe_failed_restart(&exit).into());
+    if let Some(failed) = history.ops().iter().find_map(failed_restart) {
+        return Some(failed.reason.into());
     }
     steps_incomplete(history)
 }

@@ -1,11 +1,11 @@
-//! `failed-restart`: a node exited every time that it was restarted after a storage fault.
+//! `failed-restart`: after a storage fault, a node exited at every start, or kept a log directory offline.
 //!
 //! Refusing to serve damaged data is safe, so this is an availability finding and never makes the verdict
 //! invalid. It is a permitted outage if a fault had damaged one of the node's files. After any other storage
 //! fault the node should have started, and the verdict is unknown.
 
 use plimsoll_checkers_core::coverage::{
-    NotTested, describe_failed_restart, failed_restart, faults_incomplete, steps_incomplete,
+    NotTested, failed_restart, faults_incomplete, steps_incomplete,
 };
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::guarantees::Scope;
@@ -17,17 +17,17 @@ use crate::facts::Facts;
 
 pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
     anomaly: Anomaly::FailedRestart,
-    definition: "a node exited every time that it was restarted after a storage fault",
+    definition: "after a storage fault, a node exited at every start, or kept a log directory offline",
     find: Detector::Run(find),
 };
 
 fn find(facts: &Facts<'_>, sink: &mut FindingSink) {
     for op in &facts.nemesis {
-        let Some(exit) = failed_restart(op) else {
+        let Some(failed) = failed_restart(op) else {
             continue;
         };
-        let description = describe_failed_restart(&exit).to_string();
-        let is_damaged = is_damaged(facts, &exit.node, op.time);
+        let description = failed.reason.to_string();
+        let is_damaged = is_damaged(facts, &failed.node, op.time);
         sink.add(
             true,
             Finding {
@@ -36,7 +36,7 @@ fn find(facts: &Facts<'_>, sink: &mut FindingSink) {
                 } else {
                     Scope::Any
                 },
-                key: exit.node,
+                key: failed.node,
                 ops: vec![op.index],
                 time_ns: op.time,
                 message: format!("{}.", description.trim_end_matches('.')),
@@ -52,7 +52,7 @@ pub(crate) fn unfinished_faults(facts: &Facts<'_>) -> Option<NotTested> {
     let is_outage = facts
         .nemesis
         .iter()
-        .all(|op| failed_restart(op).is_none_or(|exit| is_damaged(facts, &exit.node, op.time)));
+        .all(|op| failed_restart(op).is_none_or(|failed| is_damaged(facts, &failed.node, op.time)));
     if is_outage {
         steps_incomplete(facts.history)?;
     }

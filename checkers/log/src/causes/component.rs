@@ -225,7 +225,7 @@ fn why_no_component(anomaly: Anomaly) -> Option<&'static str> {
     }
     match anomaly {
         Anomaly::FailedRestart => Some(
-            "The node exits at startup, and its log gives the reason. It may need an operator's repair.",
+            "The node refuses its files, and its log gives the reason. It may need an operator's repair.",
         ),
         Anomaly::NotRecovered => {
             Some("The cluster may be stuck, or it may need longer than the settle limit.")

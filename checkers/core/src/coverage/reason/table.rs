@@ -8,6 +8,9 @@ reasons! {
     FailedRestart { node: String, cause: String }
         => "{node} did not restart after a storage fault: {cause}",
         fix "See the end of that node's log. It stays down until you repair its files or replace its disk";
+    DirOffline { node: String, dir: String }
+        => "{node} keeps a log directory offline after a storage fault: {dir}",
+        fix "See that node's log. Its replicas there stay offline until you repair the files or replace the disk";
     ProducerFailed { error: String }
         => "the run was cut short, because the producer reported a fatal error and must be replaced: {error}";
     ScenarioIncomplete { reason: String } => "the scenario did not finish: {reason}";

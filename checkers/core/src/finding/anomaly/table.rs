@@ -412,7 +412,7 @@ table! {
 
         /// Progress. These make a run inconclusive, because more time might have been enough.
         Progress {
-            /// A node did not start again after a storage fault.
+            /// A node did not start again after a storage fault, or not with all of its log directories.
             FailedRestart
                 .effect(Effect::Outage)
                 .properties(&[RefutesConvergence, WithoutRecord, AboutProgress, NoRecovery])

@@ -43,6 +43,16 @@ pub enum AfterExit {
     GaveUp,
 }
 
+/// A log directory that a running node keeps offline, although its storage faults have been healed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct DirOffline {
+    /// The node's name.
+    pub node: String,
+    /// The path, as the node reports it.
+    pub dir: String,
+}
+
 /// One node's response to the monitor. It is recorded when the node's leadership or ISR changes, and
 /// a few times per second while its logs grow. The state between two polls is unknown.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

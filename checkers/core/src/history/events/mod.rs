@@ -49,6 +49,7 @@ pub(super) fn validate(op: &Op) -> Result<(), OpError> {
         // Jepsen's nemeses also record an event named `start`, which has no `node` field.
         NodeStart::NAME if fields.contains_key("node") => NodeStart::deserialize(fields).err(),
         NodeExit::NAME => NodeExit::deserialize(fields).err(),
+        DirOffline::NAME => DirOffline::deserialize(fields).err(),
         NodePoll::NAME => NodePoll::deserialize(fields).err(),
         InstanceStart::NAME => InstanceStart::deserialize(fields).err(),
         InstanceExit::NAME => InstanceExit::deserialize(fields).err(),
@@ -78,6 +79,7 @@ pub(super) fn validate(op: &Op) -> Result<(), OpError> {
 super::observation::observations! {
     NodeStart = "start",
     NodeExit = "node-exit",
+    DirOffline = "dir-offline",
     NodePoll = "observe",
     Membership = "member",
     WatchEvent = "watch-event",

@@ -3,7 +3,9 @@
 //! Active faults are healed when the clients stop. A restarted node counts as down until it serves
 //! again.
 
-use plimsoll_checkers::history::events::{AfterExit, FaultPhase, NodeExit, NodeStart};
+use std::collections::BTreeSet;
+
+use plimsoll_checkers::history::events::{AfterExit, DirOffline, FaultPhase, NodeExit, NodeStart};
 use plimsoll_nemesis::faults::{Fault, FaultKind, OperationKind};
 use plimsoll_nemesis::inject::{HealReport, VerifiedFault};
 use plimsoll_nemesis::schedule::script::Step;
@@ -22,8 +24,10 @@ pub struct Faults {
     active: ActiveFaults,
     is_healing_all: bool,
     has_refused_step: bool,
-    /// Whether a node has failed to restart.
+    /// Whether a node has failed to restart, or keeps a log directory offline.
     has_lost_node: bool,
+    /// The nodes that a storage fault has hit.
+    damaged: BTreeSet<String>,
 }
 
 impl Faults {
@@ -34,6 +38,7 @@ impl Faults {
             is_healing_all: false,
             has_refused_step: false,
             has_lost_node: false,
+            damaged: BTreeSet::new(),
         }
     }
 
@@ -176,6 +181,23 @@ impl Faults {
         }
     }
 
+    /// Records the log directories that are still offline after the storage faults. A broker with several
+    /// of them does not exit if one is damaged (KIP-112), and never tries it again while it runs.
+    pub fn record_offline_dirs(&mut self, context: &mut FaultContext<'_>, out: Out<'_>) {
+        // The targets of a fault are known only once it has been verified.
+        let mut active = self.active.by_id.values();
+        if active.any(|fault| fault.planned.fault.kind().affects_storage()) {
+            return;
+        }
+        for node in &self.damaged {
+            if let Some(dir) = context.cluster.lose_failed_dir(node) {
+                let node = node.clone();
+                out.push(record::command(&DirOffline { node, dir }));
+                self.has_lost_node = true;
+            }
+        }
+    }
+
     /// Records a fault as healed once every node that it restarted has served again.
     pub fn record_recovered(&mut self, context: &mut FaultContext<'_>, out: Out<'_>) {
         let recovered = self.active.restarting.extract_if(.., |fault| {
@@ -203,6 +225,9 @@ impl Faults {
             active.state = FaultState::Installed;
         }
         note_effects(&active, context);
+        if active.planned.fault.kind().affects_storage() {
+            self.damaged.extend(active.targets.iter().cloned());
+        }
         if has_started_targets {
             for node in &active.targets {
                 let incarnation = context.cluster.next_incarnation(node);
@@ -467,6 +492,40 @@ mod tests {
             assert_eq!(run.next_within(100_000).is_none(), waits, "{kind:?}");
             observe(&mut run, &[1]);
             assert!(run.next_within(5_000).is_some(), "{kind:?}");
+        }
+    }
+
+    #[test]
+    fn a_directory_that_stays_offline_after_a_storage_fault_ends_the_faults() {
+        for (kind, ends) in [(FaultKind::BitFlip, true), (FaultKind::Pause, false)] {
+            let mut run = Kills::new(RandomSettings {
+                kinds: vec![kind],
+                ..kills()
+            });
+            let poll = |run: &mut Kills| {
+                run.now_ns += MS;
+                let report = NodeReport {
+                    failed_dirs: vec!["disk-2".to_owned()],
+                    ..NodeReport::default()
+                };
+                run.cluster.observe(0, Some(report), run.now_ns);
+                run.with(Faults::record_offline_dirs).len()
+            };
+            run.now_ns += 5_000 * MS;
+            run.with(Faults::advance_script);
+            let installed = FaultStep::Installed(VerifiedFault {
+                targets: vec!["n1".to_owned()],
+                ..VerifiedFault::default()
+            });
+            run.with(|faults, context, out| faults.on_change(1, installed, context, out));
+            assert_eq!(poll(&mut run), 0, "the fault has not been healed");
+
+            let (started, report) = (vec![("n1".to_owned(), 2)], HealReport::default());
+            let healed = FaultStep::Healed { started, report };
+            run.with(|faults, context, out| faults.on_change(1, healed, context, out));
+            assert_eq!(poll(&mut run), usize::from(ends), "{kind:?}");
+            assert_eq!(run.faults.is_finished(), ends, "{kind:?}");
+            assert_eq!(poll(&mut run), 0, "it is recorded once");
         }
     }
 

@@ -82,6 +82,7 @@ impl<W: Workload> Session<W> {
                     cx.record(op);
                 }
                 self.with_faults(Faults::record_recovered);
+                self.with_faults(Faults::record_offline_dirs);
                 self.workload.on_observation(&mut self.cx);
             }
             Event::Topics { node, report } => {

@@ -143,7 +143,11 @@ impl ReplicaProbe {
 
     /// Returns the broker's state, or `None` if its Metadata request fails.
     async fn report(&mut self) -> Option<NodeReport> {
-        let hosted = self.hosted_partitions().await?;
+        let Some(hosted) = self.hosted_partitions().await else {
+            // It may be restarting, and then tries all of its directories again.
+            self.dirs.failed.clear();
+            return None;
+        };
         let (leo, hw) = self.offsets(&hosted).await.unwrap_or_default();
         let bytes: BTreeMap<i32, i64> = self.dirs.bytes.iter().copied().collect();
         let report = |partition: &PartitionMetadata| ReplicaReport {

@@ -99,6 +99,22 @@ fn a_failed_restart_is_an_outage_only_after_damage_to_that_nodes_files() {
 }
 
 #[test]
+fn a_disk_that_stays_offline_is_a_permitted_outage_only_after_damage() {
+    for (fault, expected) in [
+        ("bit-flip", "OUTAGE, PERMITTED"),
+        ("io-error", "INCONCLUSIVE"),
+    ] {
+        let offline = json!({"node": "n1", "dir": "/data/disk-2"});
+        let script =
+            Script::two_acks()
+                .fault(fault, "n1", 1000, 1500)
+                .nemesis(2000, "dir-offline", offline);
+        let text = unwrapped(&log_report(&script.final_log(&[1, 2]).history()));
+        assert_contains(&text, &[expected, "n1 took a disk offline", "/data/disk-2"]);
+    }
+}
+
+#[test]
 fn a_failed_restart_claims_no_loss_only_after_a_final_read() {
     let headline = |script: Script| {
         let exit = json!({"node": "n1", "next": "gave-up", "cause": "corrupt log"});

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::history::events::StaleLeader;
 
+use super::node_state::NodeState;
 use super::replicas::{ReportedReplica, votes_for};
 use super::state::ObservedCluster;
 use crate::session::messages::ReplicaReport;
@@ -79,10 +80,15 @@ impl ObservedCluster {
     /// Returns the partition's state if all surviving replicas report the same leader, the same
     /// epoch and a full ISR, and the leader confirms its role.
     pub fn agreed(&self, partition: i32) -> Option<AgreedState> {
-        let all = Vec::from_iter(self.reported_replicas(partition));
+        let mut all = Vec::from_iter(self.reported_replicas(partition));
         let first = all.first()?.replica;
+        let is_offline = |node: &NodeState| node.has_lost_dir && !first.isr.contains(&node.info.id);
+        all.retain(|reported| !is_offline(reported.node));
         let mut survivors = first.replicas.clone();
-        survivors.retain(|id| self.node_by_id(*id).is_none_or(|node| !node.is_lost));
+        survivors.retain(|id| {
+            self.node_by_id(*id)
+                .is_none_or(|node| !node.is_lost && !is_offline(node))
+        });
         let expected = BTreeSet::from_iter(survivors.iter().copied());
         let reporters = BTreeSet::from_iter(all.iter().map(|reported| reported.node.info.id));
         let agrees = |replica: &ReplicaReport| {
@@ -150,10 +156,14 @@ impl ObservedCluster {
         Vec::from_iter(ids.iter().map(name)).join(", ")
     }
 
-    /// Returns the number of surviving replicas of each settled partition. Empty if no node is
-    /// lost.
+    /// Returns the number of surviving replicas of each settled partition. Empty if no node or log
+    /// directory is lost.
     pub fn replicas_left(&self) -> BTreeMap<String, usize> {
-        if !self.nodes.iter().any(|node| node.is_lost) {
+        if !self
+            .nodes
+            .iter()
+            .any(|node| node.is_lost || node.has_lost_dir)
+        {
             return BTreeMap::new();
         }
         let agreed = self.agreement().into_iter();

@@ -22,6 +22,8 @@ pub(super) struct NodeState {
     pub last_role: Option<Result<NodeRole, ClientError>>,
     /// Whether the node is down permanently, or is a spare that has not been added.
     pub is_lost: bool,
+    /// Whether it runs without one of its log directories, and will for the rest of the run.
+    pub has_lost_dir: bool,
     /// Whether a fault has stopped or frozen the node, and only a later step will end that.
     pub awaits_heal: bool,
     /// Whether the node has ever responded.

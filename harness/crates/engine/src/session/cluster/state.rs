@@ -167,6 +167,16 @@ impl ObservedCluster {
         }
     }
 
+    /// Returns a log directory that the node reports as failed, once. Settling no longer waits for the
+    /// replicas of that node that are out of sync.
+    pub(in crate::session) fn lose_failed_dir(&mut self, name: &str) -> Option<String> {
+        let mut nodes = self.nodes.iter_mut().filter(|node| !node.has_lost_dir);
+        let node = nodes.find(|node| node.info.name == name)?;
+        let dir = node.current_report()?.failed_dirs.first()?.clone();
+        node.has_lost_dir = true;
+        Some(dir)
+    }
+
     /// Adds a new broker. While a broker is unlisted, settling does not wait for it.
     pub(in crate::session) fn observe_member(&mut self, event: &MemberEvent) {
         if event.node == self.nodes.len() {

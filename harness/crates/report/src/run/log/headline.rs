@@ -1,6 +1,7 @@
 //! States the verdict on a log in a sentence or two.
 
 use plimsoll_checkers::guarantees::{Flush, Replication, Scope};
+use plimsoll_checkers::history::events::DirOffline;
 use plimsoll_checkers::other_topics::is_watched;
 use plimsoll_checkers::{
     Anomaly, LogVerdict, LossCause, Measures, Permitted, Property, Reason, Validity, log_anomalies,
@@ -252,10 +253,8 @@ fn size(loss: &LossFigure) -> String {
     }
 }
 
-/// Leads with the node that stayed down, and adds what the remaining replicas show.
+/// Leads with the node that refused its files, and adds what the remaining replicas show.
 fn failed_restart(context: &Context<'_>, measures: &Measures) -> String {
-    let nodes = context.findings_of(Anomaly::FailedRestart);
-    let nodes = Vec::from_iter(nodes.iter().map(|found| &found.key));
     let acked = count(measures.acked);
     let records = match (measures.lost_acked, measures.unverified) {
         (0, 0) if measures.final_read_incomplete => {
@@ -272,10 +271,23 @@ fn failed_restart(context: &Context<'_>, measures: &Measures) -> String {
             was_or_were(lost)
         ),
     };
-    format!(
-        "{} did not restart, which costs availability. {records}",
-        and_list(&nodes)
-    )
+    format!("{}, which costs availability. {records}", refusals(context))
+}
+
+/// Formats the failed restarts as in "n1 did not restart and n2 took a disk offline".
+fn refusals(context: &Context<'_>) -> String {
+    let found = context.findings_of(Anomaly::FailedRestart);
+    let is_running = |node: &&String| {
+        let mut offline = context.events.all::<DirOffline>();
+        offline.any(|(_, offline)| offline.node == **node)
+    };
+    let (running, down): (Vec<_>, Vec<_>) =
+        found.iter().map(|found| &found.key).partition(is_running);
+    let groups = [(down, "did not restart"), (running, "took a disk offline")];
+    let clauses = groups.iter().filter(|(nodes, _)| !nodes.is_empty());
+    and_list(&Vec::from_iter(
+        clauses.map(|(nodes, what)| format!("{} {what}", and_list(nodes))),
+    ))
 }
 
 /// Returns " in the probe topic" for a watch, and otherwise an empty string. A watch sees
