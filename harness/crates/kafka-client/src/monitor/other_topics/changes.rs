@@ -65,7 +65,7 @@ impl Changes {
             (Activity::Writes | Activity::Group(_), _) => self
                 .latest(|recent| is_timely(recent) && can_stop(&recent.change, activity, topic))
                 .or_else(|| self.latest(|recent| is_timely(recent) && can_throttle(&recent.change, &stoppage.symptom)))
-                .or_else(|| self.latest(|recent| is_timely(recent) && is_of_broker(&recent.change))),
+                .or_else(|| self.last_of_a_broker(is_timely)),
             _ => None,
         }
     }
@@ -93,6 +93,18 @@ impl Changes {
             }),
             _ => None,
         }
+    }
+
+    /// Returns the last change of a broker that `is_timely`. A restart is named by its stop, because a
+    /// stoppage can show so late that the broker has returned by then.
+    fn last_of_a_broker(&self, is_timely: impl Fn(&RecentChange) -> bool) -> Option<RecentChange> {
+        let last = self.latest(|recent| is_timely(recent) && is_of_broker(&recent.change))?;
+        let ClusterChange::BrokerReturned(id) = last.change else {
+            return Some(last);
+        };
+        let stop = ClusterChange::BrokerStopped(id);
+        self.latest(|recent| is_timely(recent) && recent.change == stop)
+            .or(Some(last))
     }
 
     /// Returns the last change of the address of a broker that has been silent since `since_ns`.

@@ -288,6 +288,20 @@ fn a_consumer_that_exits_in_a_restart_is_announced_and_prevents_a_pass() {
 }
 
 #[test]
+fn a_broker_that_returns_is_the_cause_only_after_a_long_outage() {
+    for (down_rounds, expected) in [(2, "n3 stopped responding"), (20, "n3 returned")] {
+        let mut watch = steady();
+        watch.down.insert(3);
+        write(&mut watch, down_rounds, true);
+        watch.down.clear();
+        set_empty(&mut watch, true);
+        write(&mut watch, 12, false);
+        let (_, cause, _) = assert_stopped(watch);
+        assert!(cause.contains(expected), "{cause}");
+    }
+}
+
+#[test]
 fn a_consumer_that_exits_shortly_before_the_end_prevents_a_pass() {
     let mut watch = steady();
     set_empty(&mut watch, true);
