@@ -142,5 +142,5 @@ fn nightly_a_disk_that_is_refused_for_its_damaged_checkpoint_is_an_outage() {
     );
     assert_eq!(code, 0, "{verdict:#}");
     assert_eq!(verdict["result"], "outage-permitted", "{verdict:#}");
-    assert_has(&sandbox, "report.md", &["took a disk offline"]);
+    assert_has(&sandbox, "report.md", &["took a log directory offline"]);
 }

@@ -48,6 +48,15 @@ impl Run {
         )
     }
 
+    /// Wipes a disk of n1 and of n2 that does not have the partition `spared`.
+    fn wipes_all_but(self, at: u64, spared: &str) -> Self {
+        let spared = json!({"n1": [spared], "n2": [spared]});
+        let wipe =
+            |phase| json!({"id": 9, "phase": phase, "targets": ["n1", "n2"], "spared": spared});
+        self.nemesis(at, "wipe", wipe("installed"))
+            .nemesis(at + 1, "wipe", wipe("healed"))
+    }
+
     fn observe(self, at: u64, node: u8, mut state: Value) -> Self {
         (state["key"], state["role"], state["leader"]) =
             (json!("log-0"), json!("leader"), json!(node));
@@ -369,13 +378,9 @@ fn a_record_that_was_acknowledged_before_its_commit_is_never_permitted() {
 #[test]
 fn a_fault_does_not_permit_the_loss_of_a_partition_that_it_spared() {
     for (spared, valid, kind) in [("log-0", Invalid, LeaderChange), ("log-1", Valid, DiskLoss)] {
-        let spared = json!({"n1": [spared], "n2": [spared]});
-        let wipe =
-            |phase| json!({"id": 9, "phase": phase, "targets": ["n1", "n2"], "spared": spared});
         Run::new(json!({}), &[1, 2])
             .has_record(11, 1, &[1, 2])
-            .nemesis(12, "wipe", wipe("installed"))
-            .nemesis(14, "wipe", wipe("healed"))
+            .wipes_all_but(12, spared)
             .leads(17, 2, 1, &[2])
             .assert(2, valid, kind);
     }
@@ -384,14 +389,10 @@ fn a_fault_does_not_permit_the_loss_of_a_partition_that_it_spared() {
 #[test]
 fn raft_does_not_permit_the_loss_of_a_partition_that_a_fault_spared() {
     for (spared, valid, kind) in [("log-0", Invalid, Unknown), ("log-1", Valid, DiskLoss)] {
-        let spared = json!({"n1": [spared], "n2": [spared]});
-        let wipe =
-            |phase| json!({"id": 9, "phase": phase, "targets": ["n1", "n2"], "spared": spared});
         Run::new(json!({"mode": "raft"}), ALL)
             .leads(2, 2, 0, ALL)
             .leads(2, 3, 0, ALL)
-            .nemesis(20, "wipe", wipe("installed"))
-            .nemesis(21, "wipe", wipe("healed"))
+            .wipes_all_but(20, spared)
             .assert(1, valid, kind);
     }
 }

@@ -110,7 +110,10 @@ fn a_disk_that_stays_offline_is_a_permitted_outage_only_after_damage() {
                 .fault(fault, "n1", 1000, 1500)
                 .nemesis(2000, "dir-offline", offline);
         let text = unwrapped(&log_report(&script.final_log(&[1, 2]).history()));
-        assert_contains(&text, &[expected, "n1 took a disk offline", "/data/disk-2"]);
+        assert_contains(
+            &text,
+            &[expected, "n1 took a log directory offline", "/data/disk-2"],
+        );
     }
 }
 

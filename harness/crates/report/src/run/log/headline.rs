@@ -1,7 +1,9 @@
 //! States the verdict on a log in a sentence or two.
 
+use std::collections::BTreeSet;
+
 use plimsoll_checkers::guarantees::{Flush, Replication, Scope};
-use plimsoll_checkers::history::events::DirOffline;
+use plimsoll_checkers::history::events::{AfterExit, NodeExit};
 use plimsoll_checkers::other_topics::is_watched;
 use plimsoll_checkers::{
     Anomaly, LogVerdict, LossCause, Measures, Permitted, Property, Reason, Validity, log_anomalies,
@@ -274,16 +276,19 @@ fn failed_restart(context: &Context<'_>, measures: &Measures) -> String {
     format!("{}, which costs availability. {records}", refusals(context))
 }
 
-/// Formats the failed restarts as in "n1 did not restart and n2 took a disk offline".
+/// Formats the failed restarts as in "n1 did not restart and n2 took a log directory offline".
 fn refusals(context: &Context<'_>) -> String {
     let found = context.findings_of(Anomaly::FailedRestart);
-    let is_running = |node: &&String| {
-        let mut offline = context.events.all::<DirOffline>();
-        offline.any(|(_, offline)| offline.node == **node)
+    let nodes = BTreeSet::from_iter(found.iter().map(|found| &found.key));
+    let is_down = |node: &&String| {
+        let mut exits = context.events.all::<NodeExit>();
+        exits.any(|(_, exit)| exit.node == **node && exit.next == AfterExit::GaveUp)
     };
-    let (running, down): (Vec<_>, Vec<_>) =
-        found.iter().map(|found| &found.key).partition(is_running);
-    let groups = [(down, "did not restart"), (running, "took a disk offline")];
+    let (down, running): (Vec<_>, Vec<_>) = nodes.into_iter().partition(is_down);
+    let groups = [
+        (down, "did not restart"),
+        (running, "took a log directory offline"),
+    ];
     let clauses = groups.iter().filter(|(nodes, _)| !nodes.is_empty());
     and_list(&Vec::from_iter(
         clauses.map(|(nodes, what)| format!("{} {what}", and_list(nodes))),
