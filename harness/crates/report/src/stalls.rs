@@ -3,8 +3,9 @@
 //! Such a wait makes a run's result an outage, and fails an incident of an audit.
 
 use plimsoll_checkers::history::events::{StepDone, StepOutcome};
-use plimsoll_checkers::history::{Observation, Op};
-use plimsoll_nemesis::schedule::script::Condition;
+use plimsoll_checkers::history::{History, Observation, Op};
+use plimsoll_checkers::{PartitionOutages, Timeline};
+use plimsoll_nemesis::schedule::script::{ApplicationState, Condition};
 use serde::Deserialize;
 
 /// The longest waits of a run for writes and for consumers that timed out.
@@ -38,9 +39,37 @@ impl Stalls {
     /// Finds the stalls in the steps that `ops` record. Other events may be left out.
     pub fn find(ops: &[Op]) -> Self {
         Self {
-            writes: longest(ops, Clients::Producers),
-            consumers: longest(ops, Clients::Consumers),
+            writes: longest(timed_out(ops, Clients::Producers, Condition::awaits_writes)),
+            consumers: longest(timed_out(ops, Clients::Consumers, |condition| {
+                *condition == Condition::Consumed
+            })),
         }
+    }
+
+    /// Adds the waits for an application's progress that timed out during a fault of a node. While only its
+    /// own instances have a fault, a correct one may wait for a lock or a transaction of theirs.
+    ///
+    /// An application may also leave its last inputs uncommitted, so the wait must end in an outage of `reads`.
+    pub(crate) fn with_application(
+        mut self,
+        history: &History,
+        timeline: &Timeline,
+        reads: &PartitionOutages,
+    ) -> Self {
+        let nodes = history.header().map_or(&[][..], |header| &header.nodes);
+        let is_outage = |stall: &Stall| {
+            let mut faults = timeline.faults.during(stall.end_ns, stall.end_ns);
+            let mut outages = reads.0.values().flatten();
+            faults.any(|fault| nodes.iter().any(|node| fault.has_target(node)))
+                && outages.any(|(from_ns, to_ns)| (*from_ns..=*to_ns).contains(&stall.end_ns))
+        };
+        let mut stalls = timed_out(history.ops(), Clients::Consumers, |condition| {
+            *condition == Condition::Application(ApplicationState::Progress)
+        });
+        stalls.retain(is_outage);
+        stalls.extend(self.consumers.take());
+        self.consumers = longest(stalls);
+        self
     }
 
     /// Returns how long a step waited in vain for writes to resume, in milliseconds.
@@ -65,18 +94,13 @@ impl Stalls {
     }
 }
 
-impl Clients {
-    fn are_awaited_by(self, condition: &Condition) -> bool {
-        match self {
-            Self::Producers => condition.awaits_writes(),
-            Self::Consumers => *condition == Condition::Consumed,
-        }
-    }
+fn longest(stalls: Vec<Stall>) -> Option<Stall> {
+    stalls.into_iter().max_by_key(|stall| stall.waited_ms)
 }
 
-/// Returns the longest wait for `clients` that timed out during a fault. A timeout before the first
+/// Returns the waits of an `is_awaited` condition that timed out during a fault. A timeout before the first
 /// fault shows that the subject never meets the condition, as with an application that does not commit.
-fn longest(ops: &[Op], clients: Clients) -> Option<Stall> {
+fn timed_out(ops: &[Op], clients: Clients, is_awaited: fn(&Condition) -> bool) -> Vec<Stall> {
     let mut has_fault = false;
     let mut stalls = Vec::new();
     for op in ops {
@@ -93,7 +117,7 @@ fn longest(ops: &[Op], clients: Clients) -> Option<Stall> {
                 ..
             } => {
                 let condition = Condition::deserialize(&condition);
-                if !condition.is_ok_and(|condition| clients.are_awaited_by(&condition)) {
+                if !condition.is_ok_and(|condition| is_awaited(&condition)) {
                     continue;
                 }
                 // This wait gave up because consumers were stuck on a deposed leader. They leave it
@@ -102,7 +126,7 @@ fn longest(ops: &[Op], clients: Clients) -> Option<Stall> {
                     continue;
                 }
                 if !has_fault {
-                    return None;
+                    return Vec::new();
                 }
                 stalls.push(Stall {
                     clients,
@@ -115,5 +139,5 @@ fn longest(ops: &[Op], clients: Clients) -> Option<Stall> {
             _ => {}
         }
     }
-    stalls.into_iter().max_by_key(|stall| stall.waited_ms)
+    stalls
 }

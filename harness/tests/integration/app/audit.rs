@@ -107,6 +107,27 @@ fn nightly_a_pause_that_outlasts_a_rebalance_is_a_stall() {
 
 #[test]
 #[ignore = "requires confluent-kafka"]
+fn nightly_a_service_must_go_on_while_a_broker_is_down() {
+    let line = "audit --incident failover --set control-runs=none";
+    for (in_sync, code) in [(3, 1), (2, 0)] {
+        let health_check = format!(
+            r#"while any(len(it.isrs) < {in_sync} for it in producer.list_topics("input").topics["input"].partitions.values()): time.sleep(0.1)
+    producer.flush()"#
+        );
+        let sandbox = Sandbox::new();
+        let app = edited_example(&sandbox, "producer.flush()", &health_check);
+        let output = sandbox
+            .command(line)
+            .args(["--app", &app])
+            .output()
+            .unwrap();
+        assert_exit_code(&output, code);
+        assert_eq!(printed(&output).contains("until healed"), code == 1);
+    }
+}
+
+#[test]
+#[ignore = "requires confluent-kafka"]
 fn nightly_a_service_may_exit_when_a_send_fails_but_must_start_again() {
     let python = require_python("confluent_kafka");
     let script = fixture_path("../../benchmarks/applications/services/python/fail_fast.py");

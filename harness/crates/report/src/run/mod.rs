@@ -113,7 +113,8 @@ impl<'h> RunReport<'h> {
         let stalls = if events.timeline.is_from_proxy {
             Stalls::default()
         } else {
-            Stalls::find(history.ops())
+            let reads = &verdict.outages().reads;
+            Stalls::find(history.ops()).with_application(history, &events.timeline, reads)
         };
         // Ctrl-C is the normal end of `watch` and `up`, even if they have a time limit.
         let ends_when_stopped = is_external(history) || events.timeline.is_from_proxy;

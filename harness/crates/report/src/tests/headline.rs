@@ -1,12 +1,12 @@
 //! Tests how a report opens: the result, its cause, its fix and the system.
 
-use plimsoll_checkers::{Anomaly, CauseKind, NotTested, Reason};
+use plimsoll_checkers::{Anomaly, CauseKind, NotTested, PartitionOutages, Reason, Timeline};
 use serde_json::{Value, json};
 
 use super::script::Script;
 use super::*;
 use crate::setting_labels::{CLUSTER_DEFAULTS, REPLICATION_FACTOR};
-use crate::{Effect, Outcome};
+use crate::{Effect, Outcome, Stalls};
 
 /// Returns the terminal report up to its first table, without line wrapping.
 fn opening(history: &History) -> String {
@@ -240,6 +240,29 @@ fn a_wait_in_vain_for_writes_during_a_fault_is_an_outage() {
         ],
     );
     assert_eq!(log_report(&history("IsrFull")).outcome(), Outcome::Passed);
+}
+
+#[test]
+fn an_application_that_waits_for_a_crashed_broker_has_stalled() {
+    const MS: u64 = 1_000_000;
+    let stalled_ms = |crashed: &str, outage_end_ms: u64| {
+        let wait = json!({"step": "2", "condition": {"Application": "progress"}, "waited_for": "it",
+            "waited_ms": 1200, "timed_out": "input-0 has no new commit"});
+        let mut script = without_loss()
+            .fault("kill", crashed, 1000, 3000)
+            .nemesis(1000, "step", json!({"step": "1", "inject": {"id": 1000}}))
+            .nemesis(2500, "step", wait);
+        script.header["nodes"] = json!(["n1", "n2", "n3"]);
+        let history = script.history();
+        let outages = vec![(1000 * MS, outage_end_ms * MS)];
+        let reads = PartitionOutages([("input-0".to_owned(), outages)].into());
+        Stalls::find(history.ops())
+            .with_application(&history, &Timeline::new(&history), &reads)
+            .consumers_ms()
+    };
+    assert_eq!(stalled_ms("n2", 3100), Some(1200));
+    assert_eq!(stalled_ms("app-1", 3100), None);
+    assert_eq!(stalled_ms("n2", 2000), None);
 }
 
 #[test]
