@@ -45,7 +45,7 @@ pub use checker::{
 pub use plimsoll_checkers_clients as clients;
 pub use plimsoll_checkers_core::cause::{Cause, CauseKind, CauseSummary, Component, LossCause};
 pub use plimsoll_checkers_core::coverage::{
-    Conclusion, Coverage, NotTested, Reason, missing_features,
+    Conclusion, Coverage, NotTested, Reason, failed_restart, missing_features,
 };
 pub use plimsoll_checkers_core::finding::{
     Anomaly, Decision, Effect, Family, Finding, Permitted, Property, Recommendation,

@@ -89,6 +89,11 @@ impl FaultWindow {
         self.targets.iter().any(|target| target == node)
     }
 
+    /// Returns whether one of `nodes` is among the targets.
+    pub fn has_any_target(&self, nodes: &[String]) -> bool {
+        nodes.iter().any(|node| self.has_target(node))
+    }
+
     /// Returns whether the fault hit `node`, and is not known to have spared its replica of the partition `key`.
     pub(crate) fn has_hit_replica(&self, node: &str, key: &str) -> bool {
         let mut spared = self.injection.spared.get(node).into_iter().flatten();

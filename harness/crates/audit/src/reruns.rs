@@ -2,6 +2,7 @@
 
 use plimsoll_checkers::Validity;
 use plimsoll_console::text::and_list;
+use plimsoll_report::{Effect, Outcome};
 use plimsoll_spec::options::Options;
 
 use super::catalog::{BROKER_CRASH, Catalog, RECREATED_CONTAINERS, SITE_DESTROYED, SITE_INCIDENTS};
@@ -34,8 +35,14 @@ pub(crate) fn recommend(
         return None;
     }
     if !Catalog::of(options).is_fixed_by_settings(incident) {
-        // The findings of an application have their own recommendations.
-        return for_mirror(summary).map(Recommendation::in_words);
+        // The findings of an application have their own recommendations, but an outage is no finding.
+        let for_outage = || {
+            let run = log.decided_by(incident, summary)?.finished()?;
+            let is_outage = summary.result == Outcome::Permitted(Effect::Outage);
+            (is_outage && !run.fix.is_empty()).then(|| run.fix.clone())
+        };
+        let text = for_mirror(summary).or_else(for_outage);
+        return text.map(Recommendation::in_words);
     }
     // A fix for a loss often adds downtime, so a limit on downtime must not rule it out.
     let relaxed = log.manifest.thresholds.without_downtime();

@@ -33,6 +33,8 @@ pub(crate) struct Stall {
 pub(crate) enum Clients {
     Producers,
     Consumers,
+    /// The consumers of an application, which are judged by its commits.
+    Application,
 }
 
 impl Stalls {
@@ -60,10 +62,10 @@ impl Stalls {
         let is_outage = |stall: &Stall| {
             let mut faults = timeline.faults.during(stall.end_ns, stall.end_ns);
             let mut outages = reads.0.values().flatten();
-            faults.any(|fault| nodes.iter().any(|node| fault.has_target(node)))
+            faults.any(|fault| fault.has_any_target(nodes))
                 && outages.any(|(from_ns, to_ns)| (*from_ns..=*to_ns).contains(&stall.end_ns))
         };
-        let mut stalls = timed_out(history.ops(), Clients::Consumers, |condition| {
+        let mut stalls = timed_out(history.ops(), Clients::Application, |condition| {
             *condition == Condition::Application(ApplicationState::Progress)
         });
         stalls.retain(is_outage);
@@ -122,7 +124,7 @@ fn timed_out(ops: &[Op], clients: Clients, is_awaited: fn(&Condition) -> bool) -
                 }
                 // This wait gave up because consumers were stuck on a deposed leader. They leave it
                 // at their next metadata refresh, so this is downtime and not a stall.
-                if is_ruled_out && clients == Clients::Consumers {
+                if is_ruled_out && clients != Clients::Producers {
                     continue;
                 }
                 if !has_fault {

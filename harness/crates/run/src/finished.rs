@@ -46,6 +46,9 @@ pub struct FinishedRun {
     pub headline: String,
     /// The cause that the report gives. Only for display.
     pub cause: String,
+    /// The fix that the report gives. Only for display.
+    #[serde(default)]
+    pub fix: String,
     /// What the report says happened to the records of a log. Only for display.
     pub narrative: String,
     /// The system with its settings, as the report names it.
@@ -143,6 +146,7 @@ impl FinishedRun {
             started_utc: run.record.started_utc.clone(),
             headline: report.headline(),
             cause: report.cause(),
+            fix: report.fix(),
             narrative: report.narrative(),
             tested_system: report.tested_system(),
             system_version: run.cluster.system.version.clone(),

@@ -122,7 +122,9 @@ fn nightly_a_service_must_go_on_while_a_broker_is_down() {
             .output()
             .unwrap();
         assert_exit_code(&output, code);
-        assert_eq!(printed(&output).contains("until healed"), code == 1);
+        for text in ["until healed", "The input had leaders", "Find in the"] {
+            assert_eq!(printed(&output).contains(text), code == 1, "{text}");
+        }
     }
 }
 

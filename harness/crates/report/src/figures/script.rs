@@ -74,8 +74,7 @@ impl<'a> Script<'a> {
             return;
         };
         self.heals.retain(|heal| {
-            let targets = &heal.fault.targets;
-            targets.is_empty() || targets.iter().any(|target| header.nodes.contains(target))
+            heal.fault.targets.is_empty() || heal.fault.has_any_target(&header.nodes)
         });
     }
 

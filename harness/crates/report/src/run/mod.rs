@@ -240,6 +240,11 @@ impl<'h> RunReport<'h> {
         document.headline.cause
     }
 
+    /// Returns the fix that the report gives, or an empty string.
+    pub fn fix(&self) -> String {
+        self.document(&self.context(Medium::Terminal)).headline.fix
+    }
+
     /// Returns what happened to the records of a log, in words. It is empty for other workloads.
     pub fn narrative(&self) -> String {
         match self.verdict {

@@ -1,8 +1,11 @@
 //! The headline of a run in which writes or consumers did not resume while a fault lasted.
 
+use std::collections::BTreeMap;
+
 use plimsoll_checkers::FaultWindow;
 use plimsoll_checkers::guarantees::{Acks, Replication, SaferSetting, Settings};
-use plimsoll_checkers::timeline::PartitionLeaders;
+use plimsoll_checkers::history::pipeline::Coordinator;
+use plimsoll_checkers::timeline::{PartitionLeaders, Timeline};
 
 use super::context::Context;
 use crate::document::Headline;
@@ -10,6 +13,9 @@ use crate::events::{fault_label, halts};
 use crate::stalls::{Clients, Stall};
 use plimsoll_console::numbers::{counted, duration_ms};
 use plimsoll_console::text::{join, text_if};
+
+const FIND_THE_WAIT: &str = "Find in the application's log what it waited for. Look for a health check that \
+    requires every broker or replica, and for a topic of its own that has only one replica.";
 
 /// Why a partition accepted no writes.
 enum Obstacle {
@@ -24,7 +30,7 @@ enum Obstacle {
 pub(super) fn describe(stall: &Stall) -> String {
     let clients = match stall.clients {
         Clients::Producers => "Writes",
-        Clients::Consumers => "Consumers",
+        Clients::Consumers | Clients::Application => "Consumers",
     };
     if stall.is_ruled_out {
         return format!(
@@ -54,6 +60,15 @@ pub(super) fn headline(context: &Context<'_>, stall: &Stall) -> Headline {
     let blocked = partitions
         .find_map(|(key, partition)| Some((key, obstacle(partition, settings, &faults, stall)?)));
     let Some((key, obstacle)) = blocked else {
+        if let Some(coordinator) = halted_coordinator(timeline, &faults, stall) {
+            blame_coordinator(&mut headline, coordinator, &during);
+        } else if stall.clients == Clients::Application {
+            headline.cause = format!(
+                "The input had leaders and the group had a coordinator, but {}{during}.",
+                stall.last_state
+            );
+            FIND_THE_WAIT.clone_into(&mut headline.fix);
+        }
         return headline;
     };
     match obstacle {
@@ -105,6 +120,40 @@ fn obstacle(
     let needs_minimum = stall.clients == Clients::Producers && settings.acks == Acks::All;
     let size = state.isr.len();
     (needs_minimum && (1..minimum).contains(&size)).then_some(Obstacle::SmallIsr(size))
+}
+
+/// Returns a coordinator that was down at the end of `stall`, and that no other broker had replaced.
+fn halted_coordinator<'t>(
+    timeline: &'t Timeline,
+    faults: &[&FaultWindow],
+    stall: &Stall,
+) -> Option<&'t Coordinator> {
+    if stall.clients == Clients::Producers {
+        return None;
+    }
+    let mut latest = BTreeMap::new();
+    for recorded in timeline.group.coordinators() {
+        if recorded.at.time_ns <= stall.end_ns {
+            let coordinator = &recorded.value;
+            latest.insert((coordinator.transactional, &coordinator.key), coordinator);
+        }
+    }
+    latest
+        .into_values()
+        .find(|coordinator| faults.iter().any(|fault| halts(fault, &coordinator.node)))
+}
+
+fn blame_coordinator(headline: &mut Headline, coordinator: &Coordinator, during: &str) {
+    let topic = if coordinator.transactional {
+        "__transaction_state"
+    } else {
+        "__consumer_offsets"
+    };
+    headline.cause = format!(
+        "Nothing can be committed without a coordinator, and no broker replaced {} as that of {}{during}.",
+        coordinator.node, coordinator.key
+    );
+    headline.fix = format!("Give {topic} three replicas, on different brokers.");
 }
 
 /// Sets the fix for an outage in which the ISR was too small. If every write needs every replica,

@@ -243,6 +243,31 @@ fn a_wait_in_vain_for_writes_during_a_fault_is_an_outage() {
 }
 
 #[test]
+fn stalled_consumers_are_blamed_on_a_coordinator_only_if_it_stayed_on_the_crashed_broker() {
+    let opening_with = |successor: &str| {
+        let coordinator = |node| json!({"key": "orders", "node": node, "transactional": false});
+        let wait = json!({"step": "2", "condition": "Consumed", "waited_for": "it",
+            "waited_ms": 1200, "timed_out": "nothing was consumed"});
+        let script = without_loss()
+            .nemesis(500, "coordinator", coordinator("n2"))
+            .fault("kill", "n2", 1000, 3000)
+            .nemesis(1000, "step", json!({"step": "1", "inject": {"id": 1000}}))
+            .observe(1500, 1, 1, 1, 2, &[1])
+            .nemesis(2000, "coordinator", coordinator(successor))
+            .nemesis(2500, "step", wait);
+        opening(&script.history())
+    };
+    assert_contains(
+        &opening_with("n2"),
+        &[
+            "no broker replaced n2 as that of orders during the fault (kill n2).",
+            "Fix: Give __consumer_offsets three replicas",
+        ],
+    );
+    assert!(!opening_with("n1").contains("coordinator"));
+}
+
+#[test]
 fn an_application_that_waits_for_a_crashed_broker_has_stalled() {
     const MS: u64 = 1_000_000;
     let stalled_ms = |crashed: &str, outage_end_ms: u64| {

@@ -118,6 +118,18 @@ fn a_disk_that_stays_offline_is_a_permitted_outage_only_after_damage() {
 }
 
 #[test]
+fn a_node_that_took_a_disk_offline_and_then_stayed_down_did_not_restart() {
+    let offline = json!({"node": "n1", "dir": "/data/disk-2"});
+    let exit = json!({"node": "n1", "next": "gave-up", "cause": "corrupt log"});
+    let script = Script::two_acks()
+        .fault("bit-flip", "n1", 1000, 1500)
+        .nemesis(2000, "dir-offline", offline)
+        .nemesis(2500, "node-exit", exit);
+    let headline = log_report(&script.final_log(&[1, 2]).history()).headline();
+    assert_contains(&headline, &["n1 did not restart, which costs availability"]);
+}
+
+#[test]
 fn a_failed_restart_claims_no_loss_only_after_a_final_read() {
     let headline = |script: Script| {
         let exit = json!({"node": "n1", "next": "gave-up", "cause": "corrupt log"});

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers::guarantees::{Flush, Replication, Scope};
-use plimsoll_checkers::history::events::{AfterExit, NodeExit};
 use plimsoll_checkers::other_topics::is_watched;
 use plimsoll_checkers::{
     Anomaly, LogVerdict, LossCause, Measures, Permitted, Property, Reason, Validity, log_anomalies,
@@ -281,8 +280,11 @@ fn refusals(context: &Context<'_>) -> String {
     let found = context.findings_of(Anomaly::FailedRestart);
     let nodes = BTreeSet::from_iter(found.iter().map(|found| &found.key));
     let is_down = |node: &&String| {
-        let mut exits = context.events.all::<NodeExit>();
-        exits.any(|(_, exit)| exit.node == **node && exit.next == AfterExit::GaveUp)
+        let ops = context.events.ops.iter().copied();
+        ops.filter_map(plimsoll_checkers::failed_restart)
+            .any(|failed| {
+                failed.node == **node && matches!(failed.reason, Reason::FailedRestart { .. })
+            })
     };
     let (down, running): (Vec<_>, Vec<_>) = nodes.into_iter().partition(is_down);
     let groups = [
