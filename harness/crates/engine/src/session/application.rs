@@ -27,6 +27,7 @@ impl GroupTracker {
             application.output_ns = self.now_ns;
         }
         application.report = report;
+        application.report_ns = self.now_ns;
         // The workload receives the pending feeds with this call, so its report does not include
         // them yet.
         application.report.awaits_backlog |= !application.orders.feeds.is_empty();
@@ -111,6 +112,10 @@ impl GroupTracker {
             ApplicationState::Processing => self.not_processing(since_ns),
             ApplicationState::Progress if self.lacks_part() => {
                 unless(self.output_ns() > since_ns, "there is no new output")
+            }
+            // An older report may lack the inputs that the previous step waited for.
+            ApplicationState::Progress if self.is_report_older(since_ns) => {
+                Some("its backlog is not known".to_owned())
             }
             ApplicationState::Progress => self
                 .lagging(since_ns)
@@ -215,6 +220,12 @@ impl GroupTracker {
         })
     }
 
+    fn is_report_older(&self, since_ns: u64) -> bool {
+        self.application
+            .as_ref()
+            .is_some_and(|application| application.report_ns <= since_ns)
+    }
+
     fn lacks_part(&self) -> bool {
         self.application_report()
             .is_some_and(|report| report.lacks_part)
@@ -308,6 +319,26 @@ mod tests {
             group.now_ns = now_ms * MS;
             let unmet = group.unmet(ApplicationState::CommitInterval, 0, 0);
             assert_eq!(unmet.is_none(), is_over, "at {now_ms} ms");
+        }
+    }
+
+    #[test]
+    fn progress_is_judged_by_the_backlog_after_the_step_began() {
+        let offsets = |offset| BTreeMap::from([("input-0".to_owned(), offset)]);
+        let mut group = GroupTracker::default();
+        let report = GroupReport {
+            committed: offsets(5),
+            ..GroupReport::default()
+        };
+        group.observe(report, SECOND);
+        for (second, end, has_progressed) in [(1, 5, false), (3, 5, true), (4, 9, false)] {
+            group.now_ns = second * SECOND;
+            group.observe_application(ApplicationReport {
+                ends: offsets(end),
+                ..Default::default()
+            });
+            let unmet = group.unmet(ApplicationState::Progress, 2 * SECOND, 0);
+            assert_eq!(unmet.is_none(), has_progressed, "at {second} s");
         }
     }
 

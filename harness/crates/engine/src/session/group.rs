@@ -118,6 +118,8 @@ pub struct ApplicationOrders {
 #[derive(Debug, Default)]
 pub(super) struct Application {
     pub report: ApplicationReport,
+    /// When it arrived.
+    pub report_ns: u64,
     /// When the output was last seen to grow.
     pub output_ns: u64,
     pub orders: ApplicationOrders,

@@ -44,6 +44,8 @@ pub(super) struct Observed {
     pub positions: BTreeMap<i64, Position>,
     /// The end offsets of the input and the output.
     pub ends: EndOffsets,
+    /// The offset after the last acknowledged input of each partition.
+    pub acked_ends: Offsets,
     pub coordinators: BTreeMap<CoordinatorKey, NodeIndex>,
     /// The instances that a long pause or partition keeps from the brokers.
     pub silenced: BTreeSet<String>,
@@ -279,12 +281,15 @@ impl PipelineContext {
         self.inputs.iter().any(|topic| topic.contains(key))
     }
 
-    /// Returns the last observed high watermarks of the input.
+    /// Returns the end offsets of the input. The polled ones alone can predate an acknowledgment.
     pub(super) fn input_ends(&self) -> Offsets {
-        self.inputs
-            .iter()
-            .flat_map(|topic| self.high_watermarks(topic))
-            .collect()
+        let polled = (self.inputs.iter()).flat_map(|topic| self.high_watermarks(topic));
+        let mut ends = Offsets::from_iter(polled);
+        let acked = &self.observed.borrow().acked_ends;
+        for (key, end) in &mut ends {
+            *end = acked.get(key).copied().unwrap_or(0).max(*end);
+        }
+        ends
     }
 
     /// Returns the last observed high watermarks of `topic`.

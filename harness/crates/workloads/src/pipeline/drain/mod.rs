@@ -76,7 +76,7 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()>
         reason,
         waited_ms: u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX),
         committed: cx.committed(),
-        end: feeder.end_offsets(),
+        end: cx.input_ends(),
     };
     cx.tasks.record(drain.to_op());
     Ok(())
@@ -102,8 +102,8 @@ async fn await_close(cx: &PipelineContext) -> bool {
 }
 
 /// Waits until the subject is known to be idle, with every input committed and every transaction ended.
-async fn await_idle_subject(cx: &PipelineContext, feeder: &Feeder) {
-    let is_done = || cx.subject.is_idle() && lag(&cx.committed(), &feeder.end_offsets()) == 0;
+async fn await_idle_subject(cx: &PipelineContext) {
+    let is_done = || cx.subject.is_idle() && lag(&cx.committed(), &cx.input_ends()) == 0;
     loop {
         until(is_done).await;
         // The last transaction may be newer than the last poll of the end offsets.
@@ -129,7 +129,7 @@ async fn await_subject(
         .iter()
         .any(|(name, _)| name == "retention.ms");
     loop {
-        let idle = timeout(SLOW_INTERVAL, await_idle_subject(cx, feeder));
+        let idle = timeout(SLOW_INTERVAL, await_idle_subject(cx));
         if idle.await.is_ok() {
             return Ok(DrainResult::Drained);
         }
@@ -182,7 +182,7 @@ async fn has_finished(cx: &PipelineContext, feeder: &Feeder) -> Result<bool> {
         requests::record(cx);
         let ends_with_commit = cx.observed.borrow().writes.ends_with_commit;
         ends_with_commit
-            && lag(&cx.committed(), &feeder.end_offsets()) == 0
+            && lag(&cx.committed(), &cx.input_ends()) == 0
             && !cx.has_open_transactions()
     };
     // The application may write again while its output is being read.
@@ -320,7 +320,7 @@ impl Wait {
             return 0;
         }
         if cx.subject.always_commits() {
-            return lag(&self.position.consumed, &feeder.end_offsets());
+            return lag(&self.position.consumed, &cx.input_ends());
         }
         match &self.output {
             OutputState::Complete if commits.may_never_reach_end() => 0,
@@ -351,7 +351,7 @@ impl Wait {
                 0
             }
             OutputState::Incomplete(_) | OutputState::Unread => {
-                lag(&commits.consumed(cx), &feeder.end_offsets())
+                lag(&commits.consumed(cx), &cx.input_ends())
             }
         }
     }

@@ -63,8 +63,6 @@ struct Ledger {
     accepted: HashMap<i32, Vec<i64>>,
     /// The ids whose record has, or will have, a value that no application can parse.
     malformed: BTreeSet<i64>,
-    /// The end offset of each partition's latest acknowledged batch.
-    ends: Offsets,
     /// The number of ids that are queued or in flight.
     pending: usize,
     /// The number of parts of joins that are not queued yet.
@@ -196,20 +194,10 @@ impl Feeder {
         Some(Missing { ids, has_newest })
     }
 
-    /// Returns the end offsets of the input. The polled ones can predate an acknowledgment.
-    pub fn end_offsets(&self) -> Offsets {
-        let acked = &self.ledger.borrow().ends;
-        let mut ends = self.cx.input_ends();
-        for (key, end) in &mut ends {
-            *end = acked.get(key).copied().unwrap_or(0).max(*end);
-        }
-        ends
-    }
-
     /// Returns the offset after the last acknowledged input of each partition. Unlike an end offset, it is
     /// not moved by what the subject writes there, such as aborted records and transaction markers.
     pub fn acked_ends(&self) -> Offsets {
-        self.ledger.borrow().ends.clone()
+        self.cx.observed.borrow().acked_ends.clone()
     }
 
     pub fn last_error(&self) -> String {
@@ -316,13 +304,13 @@ impl Feeder {
     }
 
     async fn feed_backlog(&mut self, size: usize) {
-        let starts = self.end_offsets();
+        let starts = self.cx.input_ends();
         self.feed_burst(size).await;
         // A partition without a leader must not hold up the others.
         let _ = timeout(REQUEST_TIMEOUT, self.await_queued()).await;
         // A step cannot wait for the backlog to be fetched if the request log shows no fetches, or
         // if none of the backlog was written.
-        let can_be_awaited = self.cx.has_fetched() && self.end_offsets() != starts;
+        let can_be_awaited = self.cx.has_fetched() && self.cx.input_ends() != starts;
         self.cx.observed.borrow_mut().backlog = if can_be_awaited {
             Backlog::Sent(starts)
         } else {
@@ -331,9 +319,9 @@ impl Feeder {
     }
 
     async fn feed_deep_backlog(&mut self) {
-        let starts = self.end_offsets();
+        let starts = self.cx.input_ends();
         self.feed_backlog(self.deep_backlog_size()).await;
-        let ends = self.end_offsets();
+        let ends = self.cx.input_ends();
         self.cx.tasks.record(DeepBacklog { starts, ends }.to_op());
     }
 
@@ -343,7 +331,7 @@ impl Feeder {
         // If the record cannot be encoded, its writer ends the run.
         let sample = self.cx.input_record(self.next_id).unwrap_or_default();
         let size =
-            batches::begin_backlog(&self.cx, self.end_offsets(), &sample, self.inputs_left());
+            batches::begin_backlog(&self.cx, self.cx.input_ends(), &sample, self.inputs_left());
         for _ in 0..size * self.queues.len() / self.cx.join().size() {
             self.feed_when_accepted().await;
         }

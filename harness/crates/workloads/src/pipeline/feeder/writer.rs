@@ -140,7 +140,7 @@ impl PartitionWriter {
                 let end = base_offset.saturating_add_unsigned(ids.len() as u64);
                 let key = self.topic.key(self.partition);
                 aim::note_inputs(&self.cx, &key, base_offset, ids);
-                self.ledger.borrow_mut().ends.insert(key, end);
+                self.cx.observed.borrow_mut().acked_ends.insert(key, end);
                 Outcome::Ok
             }
             Err(SendError { outcome, message }) => {
