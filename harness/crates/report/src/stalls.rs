@@ -51,7 +51,8 @@ impl Stalls {
     /// Adds the waits for an application's progress that timed out during a fault of a node. While only its
     /// own instances have a fault, a correct one may wait for a lock or a transaction of theirs.
     ///
-    /// An application may also leave its last inputs uncommitted, so the wait must end in an outage of `reads`.
+    /// An application may also leave its last inputs uncommitted, or recover slowly. So the wait must end in
+    /// an outage of `reads` that lasts until the heal.
     pub(crate) fn with_application(
         mut self,
         history: &History,
@@ -61,9 +62,12 @@ impl Stalls {
         let nodes = history.header().map_or(&[][..], |header| &header.nodes);
         let is_outage = |stall: &Stall| {
             let mut faults = timeline.faults.during(stall.end_ns, stall.end_ns);
-            let mut outages = reads.0.values().flatten();
-            faults.any(|fault| fault.has_any_target(nodes))
-                && outages.any(|(from_ns, to_ns)| (*from_ns..=*to_ns).contains(&stall.end_ns))
+            faults.any(|fault| {
+                let heal_ns = fault.heal_began_ns.or(fault.to_ns).unwrap_or(stall.end_ns);
+                let mut outages = reads.0.values().flatten();
+                fault.has_any_target(nodes)
+                    && outages.any(|(from_ns, to_ns)| *from_ns <= stall.end_ns && heal_ns <= *to_ns)
+            })
         };
         let mut stalls = timed_out(history.ops(), Clients::Application, |condition| {
             *condition == Condition::Application(ApplicationState::Progress)

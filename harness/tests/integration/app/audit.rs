@@ -130,6 +130,20 @@ fn nightly_a_service_must_go_on_while_a_broker_is_down() {
 
 #[test]
 #[ignore = "requires confluent-kafka"]
+fn nightly_a_service_must_go_on_with_the_partitions_of_a_crashed_broker() {
+    let python = require_python("confluent_kafka");
+    let script = fixture_path("apps/follows_no_new_leader.py");
+    let output = Sandbox::new()
+        .command("audit --incident failover --set control-runs=none")
+        .args(["--app", &format!("{python:?} -B {script:?}")])
+        .output()
+        .unwrap();
+    assert_exit_code(&output, 1);
+    assert!(printed(&output).contains("until healed"));
+}
+
+#[test]
+#[ignore = "requires confluent-kafka"]
 fn nightly_a_service_may_exit_when_a_send_fails_but_must_start_again() {
     let python = require_python("confluent_kafka");
     let script = fixture_path("../../benchmarks/applications/services/python/fail_fast.py");

@@ -77,6 +77,13 @@ impl GroupTracker {
         lagging.map(|(key, _)| key.as_str())
     }
 
+    /// Returns whether the application has not committed yet, although it did in the control runs.
+    pub fn owes_first_commit(&self) -> bool {
+        let is_expected =
+            |report: &ApplicationReport| report.commit_interval_ms.is_some() && !report.lacks_part;
+        self.application_report().is_some_and(is_expected) && self.committed_since(0).is_none()
+    }
+
     /// Returns whether a commit is long overdue. Another fault could end that stall unnoticed.
     pub fn is_frozen(&self) -> bool {
         let overdue_ns = self
@@ -339,6 +346,27 @@ mod tests {
             });
             let unmet = group.unmet(ApplicationState::Progress, 2 * SECOND, 0);
             assert_eq!(unmet.is_none(), has_progressed, "at {second} s");
+        }
+    }
+
+    #[test]
+    fn a_first_commit_is_owed_only_by_an_application_that_is_known_to_commit() {
+        for (commit_interval_ms, offset, is_owed) in [
+            (Some(500), -1, true),
+            (Some(500), 5, false),
+            (None, -1, false),
+        ] {
+            let mut group = GroupTracker::default();
+            let report = GroupReport {
+                committed: [("input-0".to_owned(), offset)].into(),
+                ..GroupReport::default()
+            };
+            group.observe(report, SECOND);
+            group.observe_application(ApplicationReport {
+                commit_interval_ms,
+                ..Default::default()
+            });
+            assert_eq!(group.owes_first_commit(), is_owed, "at offset {offset}");
         }
     }
 

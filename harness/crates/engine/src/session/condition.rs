@@ -3,7 +3,7 @@
 //! A condition holds only on evidence: a partition that no running broker reports satisfies none.
 
 use plimsoll_nemesis::faults::ClusterView;
-use plimsoll_nemesis::schedule::script::{Condition, Wait};
+use plimsoll_nemesis::schedule::script::{ApplicationState, Condition, Wait};
 
 use super::cluster::{ObservedCluster, PartitionState};
 use super::instance_watch::InstanceWatch;
@@ -86,6 +86,12 @@ impl ConditionContext<'_> {
                     .instances
                     .is_taken_over(group, *at_least_ms, self.now_ns);
                 (!holds).then(|| "the new owners are not working yet".to_owned())
+            }
+            // A node that returned before the first commit would look like the end of an outage.
+            Condition::Application(ApplicationState::Progress)
+                if self.cluster.has_disabled_node() && self.cluster.group.owes_first_commit() =>
+            {
+                Some("there is no commit".to_owned())
             }
             Condition::Application(state) => {
                 self.cluster

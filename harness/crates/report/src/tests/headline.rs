@@ -288,6 +288,7 @@ fn an_application_that_waits_for_a_crashed_broker_has_stalled() {
     assert_eq!(stalled_ms("n2", 3100), Some(1200));
     assert_eq!(stalled_ms("app-1", 3100), None);
     assert_eq!(stalled_ms("n2", 2000), None);
+    assert_eq!(stalled_ms("n2", 2800), None);
 }
 
 #[test]

@@ -13,6 +13,11 @@ impl ObservedCluster {
         }
     }
 
+    /// Returns whether some node does not run until a step heals it.
+    pub(in crate::session) fn has_disabled_node(&self) -> bool {
+        self.survivors().any(|node| node.awaits_heal)
+    }
+
     /// Returns whether no node runs until a step heals it.
     pub(in crate::session) fn is_wholly_disabled(&self) -> bool {
         self.all_await_heal(|_| true)

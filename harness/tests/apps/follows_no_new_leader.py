@@ -1,0 +1,32 @@
+"""Copies `input` to `output`, but leaves a partition alone while its preferred leader is out of sync."""
+import os
+import time
+
+from confluent_kafka import Consumer, Producer, TopicPartition
+
+cluster = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
+consumer = Consumer({**cluster, "group.id": "copier", "enable.auto.commit": False, "auto.offset.reset": "earliest"})
+producer = Producer({**cluster, "enable.idempotence": True})
+
+
+def crash_on_error(error, _message):
+    if error:
+        os._exit(1)
+
+
+consumer.subscribe(["input"])
+waiting = []
+while True:
+    waiting += [record for record in consumer.consume(200, 0.05) if not record.error()]
+    partitions = producer.list_topics("input").topics["input"].partitions
+    healthy = {number for number, it in partitions.items() if it.replicas[0] in it.isrs}
+    records = [record for record in waiting if record.partition() in healthy]
+    waiting = [record for record in waiting if record.partition() not in healthy]
+    if not records:
+        continue
+    time.sleep(0.2)  # The crash usually finds a batch here, whose commit follows the failover.
+    for record in records:
+        producer.produce("output", record.value(), record.key(), on_delivery=crash_on_error)
+    producer.flush()
+    ends = {record.partition(): record.offset() + 1 for record in records}
+    consumer.commit(offsets=[TopicPartition("input", *end) for end in ends.items()], asynchronous=False)
