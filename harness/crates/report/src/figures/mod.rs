@@ -54,6 +54,7 @@ impl Figures {
         let is_log = matches!(verdict, AnyVerdict::Log(_));
         if !is_log {
             script.ignore_heals_of_clients();
+            script.ignore_heals_after_recovery();
         }
         let (totals, outages) = (verdict.totals(), verdict.outages());
         let mut figures = Self {

@@ -2,10 +2,12 @@
 
 use std::ops::RangeInclusive;
 
-use plimsoll_checkers::history::events::Phase;
+use plimsoll_checkers::history::events::{Phase, StepDone, StepOutcome};
 use plimsoll_checkers::history::{Header, History};
 use plimsoll_checkers::timeline::Role;
 use plimsoll_checkers::{FaultEffect, FaultWindow, Timeline};
+use plimsoll_nemesis::schedule::script::{ApplicationState, Condition};
+use serde::Deserialize;
 
 pub(super) const MS: u64 = 1_000_000;
 
@@ -76,6 +78,18 @@ impl<'a> Script<'a> {
         self.heals.retain(|heal| {
             heal.fault.targets.is_empty() || heal.fault.has_any_target(&header.nodes)
         });
+    }
+
+    /// Leaves out the heals that came only once writes and the application were seen to go on. A partition
+    /// that has no commit at that moment is waiting for its turn, and not for the heal.
+    pub fn ignore_heals_after_recovery(&mut self) {
+        let history = self.history;
+        let signs = [
+            Condition::Writes,
+            Condition::Application(ApplicationState::Progress),
+        ];
+        self.heals
+            .retain(|heal| !signs.iter().all(|sign| was_met_before(history, sign, heal)));
     }
 
     /// Returns the staged lag that was in force at `time_ns`.
@@ -150,4 +164,58 @@ fn staged_lag(fault: &FaultWindow, timeline: &Timeline) -> Option<StagedLag> {
         span_ns: fault.from_ns..=failure.from_ns,
         heal_ns: fault.heal_began_ns,
     })
+}
+
+/// Returns whether the last wait for `wanted` during the fault of `heal` ended without a timeout.
+fn was_met_before(history: &History, wanted: &Condition, heal: &Heal<'_>) -> bool {
+    let mut is_met = false;
+    for (op, step) in history.observations::<StepDone>() {
+        if let StepOutcome::Waited {
+            condition,
+            timed_out,
+            ..
+        } = &step.outcome
+            && (heal.fault.installed_ns..=heal.time_ns).contains(&op.time)
+            && Condition::deserialize(condition).is_ok_and(|condition| condition == *wanted)
+        {
+            is_met = timed_out.is_none();
+        }
+    }
+    is_met
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn a_heal_ends_no_outage_once_writes_and_commits_have_resumed() {
+        let (writes, progress) = (json!("Writes"), json!({"Application": "progress"}));
+        let heals_after = |waits: &[(&Value, Option<&str>)]| {
+            let healed = json!({"id": 1, "phase": "healed", "began_ns": 3000 * MS});
+            let installed = json!({"id": 1, "phase": "installed", "targets": ["n2"]});
+            let mut run = crate::tests::script::Script::new()
+                .nemesis(1000, "kill", installed)
+                .nemesis(3100, "kill", healed);
+            for (at, (condition, timed_out)) in (2000..).zip(waits) {
+                let step = json!({"step": "2", "condition": condition, "waited_for": "it",
+                    "waited_ms": 1, "timed_out": timed_out});
+                run = run.nemesis(at, "step", step);
+            }
+            let history = run.history();
+            let timeline = Timeline::new(&history);
+            let mut script = Script::new(&history, &timeline);
+            script.ignore_heals_after_recovery();
+            script.heals.len()
+        };
+        let (met, late) = (None, Some("nothing"));
+        let slow = [(&writes, met), (&progress, late), (&progress, met)];
+        assert_eq!(heals_after(&slow), 0);
+        let stuck = [(&writes, met), (&progress, met), (&progress, late)];
+        assert_eq!(heals_after(&stuck), 1);
+        assert_eq!(heals_after(&[(&writes, late), (&progress, met)]), 1);
+        assert_eq!(heals_after(&[(&progress, met)]), 1);
+    }
 }
