@@ -41,6 +41,9 @@ pub(super) struct Context<'f> {
     pub skips_commit_after_failure: bool,
     /// By process and then by key, when it first received the newest input that it finished.
     newest_finished_ns: BTreeMap<InstanceProcessId, BTreeMap<i64, u64>>,
+    /// By process and then by key, when it first sent the newest output. It is empty unless every commit
+    /// came after the sends of its inputs.
+    newest_sent_ns: BTreeMap<InstanceProcessId, BTreeMap<i64, u64>>,
     /// By process, the sends that the cluster or a fault did not let succeed.
     failed_sends: BTreeMap<InstanceProcessId, Vec<&'f SentRequest>>,
     /// The first fetch from each partition.
@@ -58,14 +61,14 @@ impl<'f> Context<'f> {
         let lost = lost_ids(violations);
         let first_loss_ns = first_losses_ns(requests, &lost);
         let is_redelivered = |input: &Input<'_>| requests.fetches(input.id).len() > 1;
+        let sends_first = is_each_commit_after_a_send(facts, requests);
         let mut context = Self {
             facts,
             requests,
             practices,
             commits_too_far: !lost.is_empty() && misplaced_commit::goes_too_far(facts),
             has_redelivery: facts.inputs.iter().any(is_redelivered),
-            commits_after_sending: first_loss_ns.is_empty()
-                && is_each_commit_after_a_send(facts, requests),
+            commits_after_sending: first_loss_ns.is_empty() && sends_first,
             commits_out_of_order: early_commits.are_out_of_order(),
             moves_keys_without_fault: violations
                 .iter()
@@ -74,11 +77,15 @@ impl<'f> Context<'f> {
             lost,
             first_loss_ns,
             newest_finished_ns: BTreeMap::new(),
+            newest_sent_ns: BTreeMap::new(),
             failed_sends: BTreeMap::new(),
             first_fetches: BTreeMap::new(),
         };
         for id in facts.output_log.ids() {
             context.add_finished(id);
+            if sends_first {
+                context.add_sent(id);
+            }
         }
         for request in requests.all.iter() {
             context.add_request(request);
@@ -130,6 +137,15 @@ impl<'f> Context<'f> {
         }
     }
 
+    fn add_sent(&mut self, id: i64) {
+        if let Some(first) = self.requests.sends(id).first() {
+            let key = self.key(id);
+            let by_key = self.newest_sent_ns.entry(first.process).or_default();
+            let newest_ns = by_key.entry(key).or_default();
+            *newest_ns = first.sent_ns.max(*newest_ns);
+        }
+    }
+
     /// Returns whether `process` finished an input that it received after `time_ns`, or was still
     /// running at the end. Either way, it was not cut short in the work that it had at that time.
     pub fn has_lived_on(&self, process: InstanceProcessId, time_ns: u64) -> bool {
@@ -158,6 +174,15 @@ impl<'f> Context<'f> {
             .interruption()
             .is_none()
             || newest_ns.is_some_and(|newest_ns| *newest_ns > time_ns)
+    }
+
+    /// Returns whether `process` went on with the key of `id` after it had committed that input at
+    /// `commit_ns`. This shows it for a process with a backlog, which received its next inputs long before.
+    /// It is false if the application ever commits ahead of a send.
+    pub fn has_worked_past(&self, process: InstanceProcessId, id: i64, commit_ns: u64) -> bool {
+        let by_key = self.newest_sent_ns.get(&process);
+        let newest_ns = by_key.and_then(|times_ns| times_ns.get(&self.key(id)));
+        newest_ns.is_some_and(|newest_ns| *newest_ns > commit_ns)
     }
 
     /// Returns whether the process of `fetch` wrote an output for one of its inputs after `id`.

@@ -256,7 +256,9 @@ fn is_given_up(context: &Context<'_>, last: &SentRequest) -> bool {
 }
 
 fn without_send(context: &Context<'_>, input: &Input<'_>, holder: &Holder<'_>) -> CauseKind {
-    if !context.has_lived_on_for_key(holder.process, input.id, holder.done_ns()) {
+    let (process, done_ns) = (holder.process, holder.done_ns());
+    let has_worked_past = context.has_worked_past(process, input.id, done_ns);
+    if !has_worked_past && !context.has_lived_on_for_key(process, input.id, done_ns) {
         return when_cut_short(context, holder);
     }
     if was_held_with_malformed(context, holder) {
@@ -265,9 +267,9 @@ fn without_send(context: &Context<'_>, input: &Input<'_>, holder: &Holder<'_>) -
         CauseKind::DroppedInDependencyFault
     } else if let Some(cause) = while_sends_failed(context, holder) {
         cause
-    } else if context.has_rebalance(holder.fetch, holder.done_ns()) {
+    } else if context.has_rebalance(holder.fetch, done_ns) {
         CauseKind::DroppedInRebalance
-    } else if !drops_inputs(context, holder) {
+    } else if !has_worked_past && !drops_inputs(context, holder) {
         // It still held the input when the harness stopped it, as in a buffer that is never flushed.
         CauseKind::CommittedBeforeWork
     } else if context.facts.info.output.is_some() && context.has_broker_failure(holder.period()) {
@@ -350,8 +352,11 @@ fn while_sends_failed(context: &Context<'_>, holder: &Holder<'_>) -> Option<Caus
 fn has_dropping_survivor(context: &Context<'_>, period: Period) -> bool {
     let inputs = context.lost.iter().rev();
     let inputs = inputs.filter_map(|id| context.facts.input(*id));
-    let mut holders = inputs.filter_map(|input| holder(context, input));
-    holders.any(|other| {
-        period.contains(&other.done_ns()) && context.has_lived_on(other.process, other.done_ns())
+    let mut holders = inputs.filter_map(|input| Some((input.id, holder(context, input)?)));
+    holders.any(|(id, other)| {
+        let done_ns = other.done_ns();
+        period.contains(&done_ns)
+            && (context.has_lived_on(other.process, done_ns)
+                || context.has_worked_past(other.process, id, done_ns))
     })
 }

@@ -219,6 +219,21 @@ fn a_crash_cuts_an_input_short_unless_a_later_one_of_its_key_was_finished() {
 }
 
 #[test]
+fn a_process_with_a_backlog_has_dropped_an_input_unless_it_commits_ahead_of_its_work() {
+    let (ahead, behind) = ("commit 1; send 1", "send 1; commit 1");
+    // Input 4 has the key of input 2, and came with the same fetch.
+    for (first, then, expected) in [
+        (behind, "down; commit 2; up", DroppedInDependencyFault),
+        (behind, "commit 2", Dropped),
+        (ahead, "down; commit 2; up", CommittedBeforeWork),
+    ] {
+        let mut run = run("at-least-once", "fetch 1 4");
+        run.play(first).play(then).play("send 3 4; kill; start");
+        assert_eq!(causes(&mut run, &[1, 3, 4]), [expected], "{first}, {then}");
+    }
+}
+
+#[test]
 fn the_last_input_is_in_a_buffer_unless_the_process_has_dropped_another() {
     for (sent, outputs, expected) in [
         ("send 2 3", &[1, 2, 3][..], CommittedBeforeWork),
