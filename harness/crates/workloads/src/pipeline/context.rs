@@ -281,6 +281,12 @@ impl PipelineContext {
         self.inputs.iter().any(|topic| topic.contains(key))
     }
 
+    /// Returns the offset after the last acknowledged input of each partition. Unlike an end offset, it is
+    /// not moved by what the subject writes there, such as aborted records and transaction markers.
+    pub(super) fn acked_ends(&self) -> Offsets {
+        self.observed.borrow().acked_ends.clone()
+    }
+
     /// Returns the end offsets of the input. The polled ones alone can predate an acknowledgment.
     pub(super) fn input_ends(&self) -> Offsets {
         let polled = (self.inputs.iter()).flat_map(|topic| self.high_watermarks(topic));

@@ -80,35 +80,35 @@ impl CommitWatch {
     }
 
     /// Returns whether the application has come to rest one short of the end, for an unknown reason.
-    pub fn needs_batch(&self, cx: &PipelineContext, feeder: &Feeder, at_rest: Duration) -> bool {
+    pub fn needs_batch(&self, cx: &PipelineContext, at_rest: Duration) -> bool {
         self.known.is_none()
             && !self.has_fed_batch
             && at_rest >= QUIET
-            && is_one_short(&highest_commits(cx), &feeder.acked_ends())
+            && is_one_short(&highest_commits(cx), &cx.acked_ends())
     }
 
     /// Sends the batch, and waits until it is acknowledged.
-    pub async fn feed_batch(&mut self, feeder: &mut Feeder) {
+    pub async fn feed_batch(&mut self, cx: &PipelineContext, feeder: &mut Feeder) {
         self.has_fed_batch = true;
-        let partitions = feeder.acked_ends().len();
+        let partitions = cx.acked_ends().len();
         feeder.feed_burst((BATCH_SIZE - 1) * partitions).await;
         feeder.feed_each_partition().await;
     }
 
     /// Concludes that the application commits one short, once it has stayed there after the batch for
     /// longer than it can need for its last input.
-    pub fn update(&mut self, cx: &PipelineContext, feeder: &Feeder, at_rest: Duration) {
+    pub fn update(&mut self, cx: &PipelineContext, at_rest: Duration) {
         if self.has_fed_batch
             && at_rest >= QUIET_IF_MISSING
-            && is_one_short(&highest_commits(cx), &feeder.acked_ends())
+            && is_one_short(&highest_commits(cx), &cx.acked_ends())
         {
             self.known = Some(RestingCommit::OneShort);
         }
     }
 
     /// Returns where the commits of a subject that has drained have got to.
-    pub fn resting(&self, cx: &PipelineContext, feeder: &Feeder) -> RestingCommit {
-        let (committed, ends) = (highest_commits(cx), feeder.acked_ends());
+    pub fn resting(&self, cx: &PipelineContext) -> RestingCommit {
+        let (committed, ends) = (highest_commits(cx), cx.acked_ends());
         if super::lag(&committed, &ends) == 0 {
             RestingCommit::AtEnd
         } else if self.known == Some(RestingCommit::OneShort) && is_one_short(&committed, &ends) {

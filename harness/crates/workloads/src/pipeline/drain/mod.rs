@@ -72,7 +72,7 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()>
     };
     let drain = Drain {
         drained: reason.is_none(),
-        resting_commit: reason.is_none().then(|| commits.resting(cx, feeder)),
+        resting_commit: reason.is_none().then(|| commits.resting(cx)),
         reason,
         waited_ms: u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX),
         committed: cx.committed(),
@@ -144,14 +144,14 @@ async fn await_subject(
             return Ok(DrainResult::Drained);
         }
         let status = wait.status(cx, feeder, commits);
-        commits.update(cx, feeder, status.time_at_rest());
+        commits.update(cx, status.time_at_rest());
         if may_expire && status.lag > 0 && status.time_at_rest() >= QUIET_IF_MISSING {
             // A consumer commits past records that expired before it read them only when it
             // receives a newer record, so send one to each partition.
             may_expire = false;
             _ = timeout(cx.settle_limit(), feeder.feed_each_partition()).await;
-        } else if commits.needs_batch(cx, feeder, status.time_at_rest()) {
-            _ = timeout(cx.settle_limit(), commits.feed_batch(feeder)).await;
+        } else if commits.needs_batch(cx, status.time_at_rest()) {
+            _ = timeout(cx.settle_limit(), commits.feed_batch(cx, feeder)).await;
             wait.output = OutputState::Unread;
         } else if wait.output == OutputState::Unread && status.quiet >= QUIET {
             wait.output = read_output(cx, feeder).await?;
@@ -331,7 +331,7 @@ impl Wait {
             {
                 0
             }
-            OutputState::Complete => lag(&commits.consumed(cx), &feeder.acked_ends()),
+            OutputState::Complete => lag(&commits.consumed(cx), &cx.acked_ends()),
             // The newest inputs have outputs, so the application has already gone past the inputs
             // whose outputs are missing.
             OutputState::Incomplete(missing)

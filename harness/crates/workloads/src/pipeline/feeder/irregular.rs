@@ -72,7 +72,7 @@ impl Feeder {
     /// Feeds a few inputs at a time, until those before the call are committed or the `patience` has run out.
     /// It leaves a `reserve` of inputs for later steps. Returns whether they are committed.
     async fn await_commits(&mut self, patience: Option<Duration>, reserve: usize) -> bool {
-        let ends = self.acked_ends();
+        let ends = self.cx.acked_ends();
         let deadline = Instant::now() + patience.unwrap_or_default() + SHORT_WAIT;
         while Instant::now() < deadline {
             sleep(ROUND).await;

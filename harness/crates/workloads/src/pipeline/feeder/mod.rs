@@ -11,9 +11,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use plimsoll_checkers::clients::Probes;
-use plimsoll_checkers::history::pipeline::{
-    DeepBacklog, Malformed, Observation, Offsets, PartitionRead,
-};
+use plimsoll_checkers::history::pipeline::{DeepBacklog, Malformed, Observation, PartitionRead};
 use plimsoll_checkers::history::record_key;
 use plimsoll_engine::session::ClientStage;
 use plimsoll_nemesis::schedule::script::Feed;
@@ -192,12 +190,6 @@ impl Feeder {
             needed.iter().map(|id| (self.queue_of(*id), *id)).collect();
         let has_newest = newest_by_queue.values().any(|id| !outputs.contains(id));
         Some(Missing { ids, has_newest })
-    }
-
-    /// Returns the offset after the last acknowledged input of each partition. Unlike an end offset, it is
-    /// not moved by what the subject writes there, such as aborted records and transaction markers.
-    pub fn acked_ends(&self) -> Offsets {
-        self.cx.observed.borrow().acked_ends.clone()
     }
 
     pub fn last_error(&self) -> String {
