@@ -1,6 +1,6 @@
 //! Follows an unmodified application, and tells its workload what the faults need from it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_nemesis::schedule::script::ApplicationState;
 
@@ -22,12 +22,12 @@ const OVERDUE_NS: u64 = 5_000 * MS;
 
 impl GroupTracker {
     pub fn observe_application(&mut self, report: ApplicationReport) -> ApplicationOrders {
+        self.note_ends(&report.ends);
         let application = self.application.get_or_insert_default();
         if report.outputs > application.report.outputs {
             application.output_ns = self.now_ns;
         }
         application.report = report;
-        application.report_ns = self.now_ns;
         // The workload receives the pending feeds with this call, so its report does not include
         // them yet.
         application.report.awaits_backlog |= !application.orders.feeds.is_empty();
@@ -36,6 +36,23 @@ impl GroupTracker {
             silenced: application.orders.silenced.clone(),
             feeds: std::mem::take(&mut application.orders.feeds),
         }
+    }
+
+    /// Remembers the end offsets of the input until the group has committed them.
+    fn note_ends(&mut self, ends: &BTreeMap<String, i64>) {
+        let mut application = self.application.take().unwrap_or_default();
+        let pending = &mut application.uncommitted_ends;
+        if pending.back().is_some_and(|(_, last)| last == ends) {
+            pending.pop_back();
+        }
+        pending.push_back((self.now_ns, ends.clone()));
+        while let Some((time_ns, ends)) = pending.front()
+            && self.uncommitted_below(ends) == 0
+        {
+            application.caught_up_ns = *time_ns;
+            pending.pop_front();
+        }
+        self.application = Some(application);
     }
 
     fn application_report(&self) -> Option<&ApplicationReport> {
@@ -117,12 +134,11 @@ impl GroupTracker {
         let unless = |holds: bool, state: &str| (!holds).then(|| state.to_owned());
         match state {
             ApplicationState::Processing => self.not_processing(since_ns),
-            ApplicationState::Progress if self.lacks_part() => {
+            ApplicationState::Progress | ApplicationState::CaughtUp if self.lacks_part() => {
                 unless(self.output_ns() > since_ns, "there is no new output")
             }
-            // An older report may lack the inputs that the previous step waited for.
-            ApplicationState::Progress if self.is_report_older(since_ns) => {
-                Some("its backlog is not known".to_owned())
+            ApplicationState::CaughtUp => {
+                unless(self.has_caught_up(since_ns), "some are not committed")
             }
             ApplicationState::Progress => self
                 .lagging(since_ns)
@@ -227,10 +243,11 @@ impl GroupTracker {
         })
     }
 
-    fn is_report_older(&self, since_ns: u64) -> bool {
-        self.application
-            .as_ref()
-            .is_some_and(|application| application.report_ns <= since_ns)
+    /// Returns whether all inputs from before `since_ns` are committed, or the application never commits.
+    fn has_caught_up(&self, since_ns: u64) -> bool {
+        let commits = self.committed_since(0).is_some() || self.owes_first_commit();
+        let application = self.application.as_ref();
+        !commits || application.is_some_and(|application| application.caught_up_ns > since_ns)
     }
 
     fn lacks_part(&self) -> bool {
@@ -272,8 +289,6 @@ impl GroupTracker {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use super::*;
     use crate::session::GroupReport;
 
@@ -330,22 +345,42 @@ mod tests {
     }
 
     #[test]
-    fn progress_is_judged_by_the_backlog_after_the_step_began() {
+    fn an_application_has_caught_up_once_it_has_committed_the_inputs_from_before_the_step() {
         let offsets = |offset| BTreeMap::from([("input-0".to_owned(), offset)]);
         let mut group = GroupTracker::default();
-        let report = GroupReport {
-            committed: offsets(5),
-            ..GroupReport::default()
-        };
-        group.observe(report, SECOND);
-        for (second, end, has_progressed) in [(1, 5, false), (3, 5, true), (4, 9, false)] {
-            group.now_ns = second * SECOND;
+        // The step begins at 2 s, so the report at 1 s may lack some of those inputs.
+        for (second, committed, end, has_caught_up) in [
+            (1, 5, 5, false),
+            (3, 5, 9, false),
+            (4, 8, 12, false),
+            (5, 9, 15, true),
+        ] {
+            let report = GroupReport {
+                committed: offsets(committed),
+                ..GroupReport::default()
+            };
+            group.observe(report, second * SECOND);
             group.observe_application(ApplicationReport {
                 ends: offsets(end),
                 ..Default::default()
             });
-            let unmet = group.unmet(ApplicationState::Progress, 2 * SECOND, 0);
-            assert_eq!(unmet.is_none(), has_progressed, "at {second} s");
+            let unmet = group.unmet(ApplicationState::CaughtUp, 2 * SECOND, 0);
+            assert_eq!(unmet.is_none(), has_caught_up, "at {second} s");
+        }
+    }
+
+    #[test]
+    fn only_an_application_that_commits_has_to_catch_up() {
+        for (commit_interval_ms, has_caught_up) in [(None, true), (Some(500), false)] {
+            let mut group = GroupTracker::default();
+            group.now_ns = SECOND;
+            group.observe_application(ApplicationReport {
+                ends: [("input-0".to_owned(), 5)].into(),
+                commit_interval_ms,
+                ..Default::default()
+            });
+            let unmet = group.unmet(ApplicationState::CaughtUp, 0, 0);
+            assert_eq!(unmet.is_none(), has_caught_up);
         }
     }
 

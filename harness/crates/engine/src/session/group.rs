@@ -1,6 +1,6 @@
 //! Tracks the client instances and their consumer group, to aim faults at working instances.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use plimsoll_checkers::history::events::{InstanceExit, InstanceStart};
 use plimsoll_checkers::history::pipeline::GroupMember;
@@ -118,8 +118,10 @@ pub struct ApplicationOrders {
 #[derive(Debug, Default)]
 pub(super) struct Application {
     pub report: ApplicationReport,
-    /// When it arrived.
-    pub report_ns: u64,
+    /// The end offsets of the input that the group has yet to reach, each with its time, oldest first.
+    pub uncommitted_ends: VecDeque<(u64, BTreeMap<String, i64>)>,
+    /// The latest time by which only inputs had been written that are now committed.
+    pub caught_up_ns: u64,
     /// When the output was last seen to grow.
     pub output_ns: u64,
     pub orders: ApplicationOrders,
