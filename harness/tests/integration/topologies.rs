@@ -23,11 +23,14 @@ steps = [
   {{ wait = "serving", target = "all" }},
   {{ wait = "isr-full" }},
   {{ wait = "writes" }},
-]"#
+]
+
+[test]
+system = "kafka""#
     );
     fs::write(&file, scenario).unwrap();
     let (code, verdict) = sandbox.verdict(&format!(
-        "--system kafka --rate 100 --partitions 1 --set default-timers=false {options} --scenario {}",
+        "--rate 100 --partitions 1 --set default-timers=false {options} --scenario {}",
         file.display()
     ));
     (sandbox, code, verdict)
@@ -59,6 +62,17 @@ fn nightly_a_wiped_follower_is_rebuilt_from_a_tier_that_has_failed() {
     );
     assert_has(&sandbox, "nodes/n1/broker.log", &["LocalTieredStorage"]);
     assert_has(&sandbox, "report.md", &["io-error tier"]);
+}
+
+#[test]
+#[ignore = "requires Java and Maven"]
+fn nightly_an_upgraded_broker_gets_the_tier_plugin_of_its_new_version() {
+    let sandbox = assert_valid(
+        "--system kafka:3.9.2 --set upgrade-to=4.4.0 --set tiered-storage",
+        r#"{ wait = "offloaded" },
+        { operation = "upgrade", target = "n1" },"#,
+    );
+    assert_has(&sandbox, "nodes/n1/broker.log", &["Kafka version: 4.4.0"]);
 }
 
 #[test]

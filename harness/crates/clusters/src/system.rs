@@ -36,6 +36,8 @@ pub struct ResolvedSystem {
     pub(crate) kafka: Option<Kafka>,
     /// The installation that upgraded nodes use.
     pub upgrade: Option<Kafka>,
+    /// The values that differ on an upgraded node.
+    upgraded_values: BTreeMap<String, String>,
     /// The admin program, if the run has maintenance operations.
     pub(crate) maintenance: Option<MaintenanceTool>,
     /// The client library, or `None` for the built-in client.
@@ -72,6 +74,20 @@ fn check_topology(options: &Options, kafka: &Kafka) -> anyhow::Result<()> {
     let version = &kafka.version;
     let message = format!("{key} requires Kafka {major}.{minor} or later, and this is {version}");
     Err(caused_by([key.name()], unsupported(message)))
+}
+
+/// Returns the values that depend on the version of Kafka. Downloads its plugin for the tier if necessary.
+fn installation_values(
+    options: &Options,
+    kafka: &Kafka,
+) -> anyhow::Result<BTreeMap<String, String>> {
+    let mut values = kafka.values();
+    if options.tiered_storage {
+        let plugin = kafka.tier_plugin();
+        let plugin = plugin.map_err(|error| caused_by([Key::TieredStorage.name()], error))?;
+        values.insert("tier_plugin".to_owned(), plugin);
+    }
+    Ok(values)
 }
 
 impl ResolvedSystem {
@@ -118,13 +134,7 @@ impl ResolvedSystem {
             )?;
             check_metadata_mode(&options.system, &kafka)?;
             check_topology(options, &kafka)?;
-            values.extend(kafka.values());
-            if options.tiered_storage {
-                let plugin = kafka.tier_plugin();
-                let plugin =
-                    plugin.map_err(|error| caused_by([Key::TieredStorage.name()], error))?;
-                values.insert("tier_plugin".to_owned(), plugin);
-            }
+            values.extend(installation_values(options, &kafka)?);
             // The jars of the user's own build would need a new archive after each change.
             if description.uses("class_archive")
                 && options.kafka_home.is_none()
@@ -153,6 +163,7 @@ impl ResolvedSystem {
         Ok(ResolvedSystem {
             kafka: installation,
             upgrade: None,
+            upgraded_values: BTreeMap::new(),
             maintenance: None,
             library,
             custom,
@@ -161,6 +172,14 @@ impl ResolvedSystem {
             version,
             elr,
         })
+    }
+
+    /// Locates or downloads the `version` of Kafka that upgraded nodes use.
+    pub(crate) fn find_upgrade(&mut self, options: &Options, version: &str) -> anyhow::Result<()> {
+        let kafka = Kafka::find(None, version)?;
+        self.upgraded_values = installation_values(options, &kafka)?;
+        self.upgrade = Some(kafka);
+        Ok(())
     }
 
     /// Returns the system that starts the nodes of `layout`, whose files are in `dir`.
@@ -178,9 +197,7 @@ impl ResolvedSystem {
                 dir,
                 self.values.clone(),
             );
-            Arc::new(
-                system.with_upgrade(self.upgrade.as_ref().map(Kafka::values).unwrap_or_default()),
-            )
+            Arc::new(system.with_upgrade(self.upgraded_values.clone()))
         })
     }
 }

@@ -303,6 +303,10 @@ impl System for TomlSystem {
     }
 
     fn command(&self, node: &NodeSpec, _: &Layout) -> anyhow::Result<Command> {
+        if node.is_upgraded {
+            // The files can name a path of the installation, such as that of the tier's plugin.
+            self.write_files(node)?;
+        }
         self.build_command(&self.program(node).command, node, false)
     }
 

@@ -9,7 +9,7 @@ use plimsoll_nemesis::disk;
 use plimsoll_nemesis::faults::{FaultKind, Need, OperationKind};
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_spec::RunSpec;
-use plimsoll_systems::{DEFAULT_VERSION, Kafka, Maintenance, MaintenanceTool};
+use plimsoll_systems::{DEFAULT_VERSION, Maintenance, MaintenanceTool};
 
 use crate::effective::Effective;
 use crate::info::ClusterInfo;
@@ -63,7 +63,7 @@ pub fn prepare(spec: &RunSpec, system: &mut ResolvedSystem) -> anyhow::Result<()
                 "the cluster already starts on Kafka {version}; use an older --system kafka:VERSION or another `upgrade-to`"
             ))
         );
-        system.upgrade = Some(Kafka::find(None, version)?);
+        system.find_upgrade(options, version)?;
     }
     Ok(())
 }
