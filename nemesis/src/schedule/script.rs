@@ -305,7 +305,7 @@ pub enum ApplicationState {
     /// Every partition with a backlog has had a commit since the step began.
     Progress,
     /// Every input from before the step has been committed.
-    CaughtUp,
+    InputsCommitted,
     /// The group's members have begun to change since the last fault.
     Rebalancing,
     /// The group is stable, and its members are the instances that are running and reachable.
@@ -388,7 +388,7 @@ impl fmt::Display for Condition {
             Self::Application(state) => f.write_str(match state {
                 ApplicationState::Processing => "the instances to process records",
                 ApplicationState::Progress => "a commit on every partition with a backlog",
-                ApplicationState::CaughtUp => "the earlier inputs to be committed",
+                ApplicationState::InputsCommitted => "the earlier inputs to be committed",
                 ApplicationState::Rebalancing => "a rebalance to begin",
                 ApplicationState::Rebalanced => "the group to rebalance",
                 ApplicationState::BeforeCommit => "the next commit to be due",

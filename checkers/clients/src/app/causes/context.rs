@@ -18,6 +18,27 @@ use crate::{Facts, Input};
 /// How long the harness may take to notice that a fault on a dependency has hit its first request.
 const FIRST_HIT_NS: u64 = 250 * MILLISECOND_NS;
 
+/// The latest time at which each process did something with each key, in nanoseconds.
+#[derive(Default)]
+struct NewestTimes(BTreeMap<InstanceProcessId, BTreeMap<i64, u64>>);
+
+impl NewestTimes {
+    fn add(&mut self, process: InstanceProcessId, key: i64, time_ns: u64) {
+        let newest_ns = self.0.entry(process).or_default().entry(key).or_default();
+        *newest_ns = time_ns.max(*newest_ns);
+    }
+
+    fn is_after(&self, process: InstanceProcessId, key: i64, time_ns: u64) -> bool {
+        let newest_ns = self.0.get(&process).and_then(|by_key| by_key.get(&key));
+        newest_ns.is_some_and(|newest_ns| *newest_ns > time_ns)
+    }
+
+    fn is_any_after(&self, process: InstanceProcessId, time_ns: u64) -> bool {
+        let by_key = self.0.get(&process);
+        by_key.is_some_and(|by_key| by_key.values().any(|newest_ns| *newest_ns > time_ns))
+    }
+}
+
 pub(super) struct Context<'f> {
     pub facts: &'f Facts<'f>,
     pub requests: &'f InputRequests<'f>,
@@ -39,11 +60,11 @@ pub(super) struct Context<'f> {
     pub moves_keys_without_fault: bool,
     /// Whether it was seen to leave out the commit of a batch whose send had failed, and to go on.
     pub skips_commit_after_failure: bool,
-    /// By process and then by key, when it first received the newest input that it finished.
-    newest_finished_ns: BTreeMap<InstanceProcessId, BTreeMap<i64, u64>>,
-    /// By process and then by key, when it first sent the newest output. It is empty unless every commit
+    /// When a process first received the newest input that it finished.
+    newest_finished: NewestTimes,
+    /// When a process first sent its newest output. It is empty unless inputs were lost, and every commit
     /// came after the sends of its inputs.
-    newest_sent_ns: BTreeMap<InstanceProcessId, BTreeMap<i64, u64>>,
+    newest_sent: NewestTimes,
     /// By process, the sends that the cluster or a fault did not let succeed.
     failed_sends: BTreeMap<InstanceProcessId, Vec<&'f SentRequest>>,
     /// The first fetch from each partition.
@@ -76,14 +97,14 @@ impl<'f> Context<'f> {
             skips_commit_after_failure: skipped_commit::is_seen(facts, requests, &lost),
             lost,
             first_loss_ns,
-            newest_finished_ns: BTreeMap::new(),
-            newest_sent_ns: BTreeMap::new(),
+            newest_finished: NewestTimes::default(),
+            newest_sent: NewestTimes::default(),
             failed_sends: BTreeMap::new(),
             first_fetches: BTreeMap::new(),
         };
         for id in facts.output_log.ids() {
             context.add_finished(id);
-            if sends_first {
+            if sends_first && !context.lost.is_empty() {
                 context.add_sent(id);
             }
         }
@@ -131,18 +152,14 @@ impl<'f> Context<'f> {
         };
         if fetches.iter().all(|fetch| fetch.process == first.process) {
             let key = self.key(id);
-            let by_key = self.newest_finished_ns.entry(first.process).or_default();
-            let newest_ns = by_key.entry(key).or_default();
-            *newest_ns = first.ended_ns.max(*newest_ns);
+            self.newest_finished.add(first.process, key, first.ended_ns);
         }
     }
 
     fn add_sent(&mut self, id: i64) {
         if let Some(first) = self.requests.sends(id).first() {
             let key = self.key(id);
-            let by_key = self.newest_sent_ns.entry(first.process).or_default();
-            let newest_ns = by_key.entry(key).or_default();
-            *newest_ns = first.sent_ns.max(*newest_ns);
+            self.newest_sent.add(first.process, key, first.sent_ns);
         }
     }
 
@@ -159,30 +176,27 @@ impl<'f> Context<'f> {
 
     /// Returns whether `process` finished an input that it received after `time_ns`.
     pub fn has_moved_on(&self, process: InstanceProcessId, time_ns: u64) -> bool {
-        let by_key = self.newest_finished_ns.get(&process);
-        by_key.is_some_and(|times_ns| times_ns.values().any(|newest_ns| *newest_ns > time_ns))
+        self.newest_finished.is_any_after(process, time_ns)
     }
 
     /// Like [`Self::has_lived_on`], but only inputs with the same key as `id` count, because the workers
     /// of a process can differ in speed.
     pub fn has_lived_on_for_key(&self, process: InstanceProcessId, id: i64, time_ns: u64) -> bool {
-        let by_key = self.newest_finished_ns.get(&process);
-        let newest_ns = by_key.and_then(|times_ns| times_ns.get(&self.key(id)));
         self.requests
             .instances
             .process(process)
             .interruption()
             .is_none()
-            || newest_ns.is_some_and(|newest_ns| *newest_ns > time_ns)
+            || self
+                .newest_finished
+                .is_after(process, self.key(id), time_ns)
     }
 
     /// Returns whether `process` went on with the key of `id` after it had committed that input at
     /// `commit_ns`. This shows it for a process with a backlog, which received its next inputs long before.
     /// It is false if the application ever commits ahead of a send.
     pub fn has_worked_past(&self, process: InstanceProcessId, id: i64, commit_ns: u64) -> bool {
-        let by_key = self.newest_sent_ns.get(&process);
-        let newest_ns = by_key.and_then(|times_ns| times_ns.get(&self.key(id)));
-        newest_ns.is_some_and(|newest_ns| *newest_ns > commit_ns)
+        self.newest_sent.is_after(process, self.key(id), commit_ns)
     }
 
     /// Returns whether the process of `fetch` wrote an output for one of its inputs after `id`.

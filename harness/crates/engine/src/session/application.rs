@@ -49,7 +49,7 @@ impl GroupTracker {
         while let Some((time_ns, ends)) = pending.front()
             && self.uncommitted_below(ends) == 0
         {
-            application.caught_up_ns = *time_ns;
+            application.all_committed_ns = *time_ns;
             pending.pop_front();
         }
         self.application = Some(application);
@@ -134,12 +134,10 @@ impl GroupTracker {
         let unless = |holds: bool, state: &str| (!holds).then(|| state.to_owned());
         match state {
             ApplicationState::Processing => self.not_processing(since_ns),
-            ApplicationState::Progress | ApplicationState::CaughtUp if self.lacks_part() => {
+            ApplicationState::Progress | ApplicationState::InputsCommitted if self.lacks_part() => {
                 unless(self.output_ns() > since_ns, "there is no new output")
             }
-            ApplicationState::CaughtUp => {
-                unless(self.has_caught_up(since_ns), "some are not committed")
-            }
+            ApplicationState::InputsCommitted => self.uncommitted_input(since_ns),
             ApplicationState::Progress => self
                 .lagging(since_ns)
                 .map(|key| format!("{key} has no new commit")),
@@ -243,11 +241,20 @@ impl GroupTracker {
         })
     }
 
-    /// Returns whether all inputs from before `since_ns` are committed, or the application never commits.
-    fn has_caught_up(&self, since_ns: u64) -> bool {
+    /// Describes an input from before `since_ns` that is not committed, unless the application never commits.
+    fn uncommitted_input(&self, since_ns: u64) -> Option<String> {
         let commits = self.committed_since(0).is_some() || self.owes_first_commit();
         let application = self.application.as_ref();
-        !commits || application.is_some_and(|application| application.caught_up_ns > since_ns)
+        if !commits || application.is_some_and(|it| it.all_committed_ns > since_ns) {
+            return None;
+        }
+        let oldest_ends = application.and_then(|it| it.uncommitted_ends.front());
+        let mut ends = oldest_ends.into_iter().flat_map(|(_, ends)| ends);
+        let behind = ends.find(|(partition, end)| self.committed_offset(partition) < **end);
+        Some(match behind {
+            Some((partition, end)) => format!("{partition} is not committed up to offset {end}"),
+            None => "the end of the input is not known".to_owned(),
+        })
     }
 
     fn lacks_part(&self) -> bool {
@@ -345,15 +352,15 @@ mod tests {
     }
 
     #[test]
-    fn an_application_has_caught_up_once_it_has_committed_the_inputs_from_before_the_step() {
+    fn only_the_inputs_from_before_the_step_have_to_be_committed() {
         let offsets = |offset| BTreeMap::from([("input-0".to_owned(), offset)]);
         let mut group = GroupTracker::default();
         // The step begins at 2 s, so the report at 1 s may lack some of those inputs.
-        for (second, committed, end, has_caught_up) in [
-            (1, 5, 5, false),
-            (3, 5, 9, false),
-            (4, 8, 12, false),
-            (5, 9, 15, true),
+        for (second, committed, end, expected) in [
+            (1, 5, 5, Some("the end of the input is not known")),
+            (3, 5, 9, Some("input-0 is not committed up to offset 9")),
+            (4, 8, 12, Some("input-0 is not committed up to offset 9")),
+            (5, 9, 15, None),
         ] {
             let report = GroupReport {
                 committed: offsets(committed),
@@ -364,14 +371,14 @@ mod tests {
                 ends: offsets(end),
                 ..Default::default()
             });
-            let unmet = group.unmet(ApplicationState::CaughtUp, 2 * SECOND, 0);
-            assert_eq!(unmet.is_none(), has_caught_up, "at {second} s");
+            let unmet = group.unmet(ApplicationState::InputsCommitted, 2 * SECOND, 0);
+            assert_eq!(unmet.as_deref(), expected, "at {second} s");
         }
     }
 
     #[test]
-    fn only_an_application_that_commits_has_to_catch_up() {
-        for (commit_interval_ms, has_caught_up) in [(None, true), (Some(500), false)] {
+    fn only_an_application_that_commits_is_awaited() {
+        for (commit_interval_ms, is_met) in [(None, true), (Some(500), false)] {
             let mut group = GroupTracker::default();
             group.now_ns = SECOND;
             group.observe_application(ApplicationReport {
@@ -379,8 +386,8 @@ mod tests {
                 commit_interval_ms,
                 ..Default::default()
             });
-            let unmet = group.unmet(ApplicationState::CaughtUp, 0, 0);
-            assert_eq!(unmet.is_none(), has_caught_up);
+            let unmet = group.unmet(ApplicationState::InputsCommitted, 0, 0);
+            assert_eq!(unmet.is_none(), is_met);
         }
     }
 

@@ -121,7 +121,7 @@ pub(super) struct Application {
     /// The end offsets of the input that the group has yet to reach, each with its time, oldest first.
     pub uncommitted_ends: VecDeque<(u64, BTreeMap<String, i64>)>,
     /// The latest time by which only inputs had been written that are now committed.
-    pub caught_up_ns: u64,
+    pub all_committed_ns: u64,
     /// When the output was last seen to grow.
     pub output_ns: u64,
     pub orders: ApplicationOrders,
@@ -190,14 +190,16 @@ impl GroupTracker {
 
     /// Returns how many offsets below `ends` the group has yet to commit.
     pub fn uncommitted_below(&self, ends: &BTreeMap<String, i64>) -> i64 {
-        let left = ends.iter().map(|(partition, end)| {
-            let committed = self
-                .commits
-                .get(partition)
-                .map_or(0, |commit| commit.offset.max(0));
-            end.saturating_sub(committed).max(0)
-        });
+        let left = ends
+            .iter()
+            .map(|(partition, end)| end.saturating_sub(self.committed_offset(partition)).max(0));
         left.fold(0, i64::saturating_add)
+    }
+
+    /// Returns the group's offset in `partition`, or 0 if it has none.
+    pub(super) fn committed_offset(&self, partition: &str) -> i64 {
+        let commit = self.commits.get(partition);
+        commit.map_or(0, |commit| commit.offset.max(0))
     }
 
     pub fn instances(&self) -> Vec<String> {

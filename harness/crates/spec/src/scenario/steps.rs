@@ -40,7 +40,7 @@ pub(super) const ACTIONS: [&str; 18] = [
 const CONDITIONS: &str = "serving, isr-full, isr-shrinks, isr-splits, in-isr, out-of-isr, catching-up, \
                           leader-changes, leader, not-leader, acknowledged, acknowledged-by, writes, side-writes, flushed, consumed, operations, \
                           recovered, replicated, offloaded, working, takeover, \
-                          processing, progress, caught-up, rebalancing, rebalanced, before-commit, commit-interval, \
+                          processing, progress, inputs-committed, rebalancing, rebalanced, before-commit, commit-interval, \
                           slowest-commit, backlog-written, backlog-fetched, first-batch, idle, mirrored, offsets-translated, offsets-synced";
 /// The value of `heal` that means every active fault.
 pub(super) const ALL_FAULTS: &str = "all";

@@ -43,7 +43,7 @@ pub(super) fn timeout_ms(wait: &Wait, lacks_writes: bool, context: &StepContext<
         // These conditions have their own time limits, after which they count as met.
         Condition::Working { .. } | Condition::Takeover { .. } => UNLIMITED_MS,
         Condition::Application(ApplicationState::FirstBatch) => UNLIMITED_MS,
-        Condition::Application(ApplicationState::Progress | ApplicationState::CaughtUp) => {
+        Condition::Application(ApplicationState::Progress | ApplicationState::InputsCommitted) => {
             group.progress_timeout_ms()
         }
         Condition::Application(_) if wait.is_optional => group.start_timeout_ms(),
