@@ -71,9 +71,7 @@ impl SignatureInputs {
         Self {
             unrecovered: run.scenario.stall,
             is_durable: run.facts.acks_all && !run.facts.unclean_elections,
-            stall: Property::NoRecovery
-                .anomalies()
-                .find(|anomaly| verdict.anomaly_counts.contains_key(anomaly)),
+            stall: stall_among(&verdict.anomaly_counts, &verdict.findings),
             tested: systems.chain(library).collect(),
             ..Self::from_simulation(options, causes, violations.collect())
         }
@@ -302,6 +300,17 @@ impl SignatureInputs {
     }
 }
 
+/// Returns the anomaly which says that something did not recover. An outage that is permitted, such as the
+/// refusal of a damaged file, is none. `listed` may be only the first of the findings that are counted.
+fn stall_among(counts: &BTreeMap<Anomaly, u64>, listed: &[Finding]) -> Option<Anomaly> {
+    Property::NoRecovery.anomalies().find(|anomaly| {
+        let permitted = listed
+            .iter()
+            .filter(|finding| finding.anomaly == *anomaly && finding.is_permitted());
+        counts.get(anomaly) > Some(&(permitted.count() as u64))
+    })
+}
+
 /// Returns the first entry of [`DAMAGE`] that the run reached.
 fn worst_damage(record: &SoakRun) -> Option<Damage> {
     DAMAGE
@@ -404,6 +413,16 @@ mod tests {
                 inputs.violations.push(stall);
             }
             assert_eq!(names(&inputs, &record), [expected]);
+        }
+    }
+
+    #[test]
+    fn a_permitted_refusal_to_start_is_no_stall() {
+        let refusal = Finding::of(Anomaly::FailedRestart).permitted_if(Some("a file is damaged"));
+        let listed = [refusal];
+        for (count, expected) in [(1, None), (2, Some(Anomaly::FailedRestart))] {
+            let counts = [(Anomaly::FailedRestart, count)].into();
+            assert_eq!(stall_among(&counts, &listed), expected);
         }
     }
 

@@ -239,8 +239,8 @@ impl ScriptRunner {
         };
         let mut queues = self.sequences.iter().map(|sequence| &sequence.queue);
         let unfinished = queues.find(|queue| queue.iter().any(must_run));
-        match unfinished.and_then(|queue| queue.front()).map(interruption) {
-            Some(reason) => self.fail(reason, None, out),
+        match unfinished.and_then(|queue| queue.front()) {
+            Some(step) => self.fail(interruption(step, has_lost_node), None, out),
             None => self.sequences.iter_mut().for_each(Sequence::clear),
         }
     }
@@ -293,7 +293,7 @@ fn is_required(step: &Step) -> bool {
 }
 
 /// Explains that the run ended during `step`.
-fn interruption(step: &Step) -> String {
+fn interruption(step: &Step, has_lost_node: bool) -> String {
     let activity = match &step.action {
         Action::Wait(wait) => format!(", waiting for {}", wait.condition),
         Action::Operate { operation, .. } => {
@@ -302,5 +302,10 @@ fn interruption(step: &Step) -> String {
         _ => String::new(),
     };
     let number = &step.number;
-    format!("the run reached --time-limit or was stopped at step {number}{activity}")
+    let event = if has_lost_node {
+        "a node did not recover, which ended the run"
+    } else {
+        "the run reached --time-limit or was stopped"
+    };
+    format!("{event} at step {number}{activity}")
 }
