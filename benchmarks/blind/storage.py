@@ -1,4 +1,5 @@
 """What counts as finding each bug that was drawn in storage-bugs.csv. It was written before their soaks ran.
+Only the pattern for KAFKA-16452 was corrected later. It matches no run of that trial either.
 
 This file describes the bugs, so whoever writes the soak's profiles does not read it before the trial.
 
@@ -40,8 +41,9 @@ def high_watermark_is_below_local_log(run):
 
     Confirm: that broker led the partition that did not recover. Any fault may have left its checkpoint behind.
     """
-    stack = rf"OffsetOutOfRangeException{TO_FRAME}LocalLog\.convertToOffsetMetadataOrThrow{TO_FRAME}fetchHighWatermarkMetadata"
-    return "tiered-storage=true" in run.get("needs", []) and has_logged(run, stack)
+    # Kafka logs this exception without its stack.
+    error = r"OffsetOutOfRangeException: Received request for offset \d+ .* only have log segments upto"
+    return "tiered-storage=true" in run.get("needs", []) and has_logged(run, error)
 
 
 def stray_check_lacks_topic_id(run):

@@ -181,12 +181,15 @@ impl Faults {
         }
     }
 
-    /// Records the log directories that are still offline after the storage faults. A broker with several
-    /// of them does not exit if one is damaged (KIP-112), and never tries it again while it runs.
+    /// Records the log directories that are offline although no heal is going to restart their broker. A broker
+    /// with several of them does not exit if one fails (KIP-112), and never tries it again while it runs.
     pub fn record_offline_dirs(&mut self, context: &mut FaultContext<'_>, out: Out<'_>) {
         // The targets of a fault are known only once it has been verified.
-        let mut active = self.active.by_id.values();
-        if active.any(|fault| fault.planned.fault.kind().affects_storage()) {
+        let awaits_restart = self.active.by_id.values().any(|fault| {
+            let kind = fault.planned.fault.kind();
+            kind.affects_storage() && (kind.stops_node() || kind.spec().restarts_node)
+        });
+        if awaits_restart {
             return;
         }
         for node in &self.damaged {
@@ -497,7 +500,12 @@ mod tests {
 
     #[test]
     fn a_directory_that_stays_offline_after_a_storage_fault_ends_the_faults() {
-        for (kind, ends) in [(FaultKind::BitFlip, true), (FaultKind::Pause, false)] {
+        // The heal of a slow disk restarts nothing, so there is no reason to wait for it.
+        for (kind, before_heal, after_heal) in [
+            (FaultKind::BitFlip, 0, 1),
+            (FaultKind::SlowDisk, 1, 0),
+            (FaultKind::Pause, 0, 0),
+        ] {
             let mut run = Kills::new(RandomSettings {
                 kinds: vec![kind],
                 ..kills()
@@ -518,12 +526,13 @@ mod tests {
                 ..VerifiedFault::default()
             });
             run.with(|faults, context, out| faults.on_change(1, installed, context, out));
-            assert_eq!(poll(&mut run), 0, "the fault has not been healed");
+            assert_eq!(poll(&mut run), before_heal, "{kind:?}");
 
             let (started, report) = (vec![("n1".to_owned(), 2)], HealReport::default());
             let healed = FaultStep::Healed { started, report };
             run.with(|faults, context, out| faults.on_change(1, healed, context, out));
-            assert_eq!(poll(&mut run), usize::from(ends), "{kind:?}");
+            assert_eq!(poll(&mut run), after_heal, "{kind:?}");
+            let ends = before_heal + after_heal > 0;
             assert_eq!(run.faults.is_finished(), ends, "{kind:?}");
             assert_eq!(poll(&mut run), 0, "it is recorded once");
         }

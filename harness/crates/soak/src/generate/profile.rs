@@ -231,6 +231,11 @@ const TIERED_STORAGE: Profile = Profile {
         CONTROLLERS,
         RETRIES,
         &["record-size=1KiB"],
+        // The checkpoint can then be older than the local log, as that of a broker that was down for long is.
+        &[
+            "broker-config=replica.high.watermark.checkpoint.interval.ms=60000",
+            "",
+        ],
         // The retention deletes from the tier alone, from both tiers at once, or by time.
         &[
             "",
@@ -250,9 +255,9 @@ const TIERED_STORAGE: Profile = Profile {
         storage::rebuild,
         storage::rebuild_without_tier,
         storage::tier_outage,
+        storage::outage_after_offload,
         nodes::failovers,
         nodes::comeback,
-        nodes::outage,
     ],
     opening: &[storage::rebuild_without_tier],
     ..KAFKA_FEATURE
@@ -268,7 +273,8 @@ const LOG_DIRECTORIES: Profile = Profile {
         PLACEMENT,
         CONTROLLERS,
         RETRIES,
-        SEGMENTS,
+        // Each roll starts a flush in the background.
+        &["topic-config=segment.ms=200", ""],
         // With one batch in each fetch, a move lasts long enough for a fault to hit it.
         &["broker-config=replica.fetch.max.bytes=1", ""],
     ],
@@ -278,6 +284,7 @@ const LOG_DIRECTORIES: Profile = Profile {
         storage::disk_failure,
         storage::disk_maintenance,
         storage::disk_maintenance,
+        storage::move_on_slow_disk,
         nodes::last_replica,
     ],
     opening: &[storage::first_disk_failure, storage::replica_move],

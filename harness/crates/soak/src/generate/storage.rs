@@ -9,7 +9,7 @@ use plimsoll_nemesis::schedule::script::Span::{Millis, PercentOfSession};
 
 use super::builder::{Builder, Injected};
 use super::failure::{A, Failure, Target};
-use super::nodes::{fall_behind, operate};
+use super::nodes::{fall_behind, operate, outage};
 
 /// At the rate of these profiles, segments roll, move and are deleted locally within this many writes.
 const WRITES_UNTIL_OFFLOADED: u64 = 500;
@@ -76,6 +76,14 @@ pub(crate) fn tier_outage(b: &mut Builder<'_>) {
     b.restore();
 }
 
+/// Every node crashes once the start of the log is only in the tier. Their checkpoints may still refer to it.
+pub(crate) fn outage_after_offload(b: &mut Builder<'_>) {
+    b.label("offloaded");
+    await_tier(b);
+    b.fill(WRITES_UNTIL_OFFLOADED);
+    outage(b);
+}
+
 /// One of a broker's disks fails. The broker may restart without it, or the leader may fail too.
 pub(crate) fn disk_failure(b: &mut Builder<'_>) {
     let kind = b.own_kind();
@@ -120,6 +128,21 @@ pub(crate) fn disk_maintenance(b: &mut Builder<'_>) {
 /// Like [`disk_maintenance`], but certainly with a move.
 pub(crate) fn replica_move(b: &mut Builder<'_>) {
     maintain_disks(b, OperationKind::MoveReplicas);
+}
+
+/// A broker moves its replicas while one of its disks is slow, so that work on the old files is still pending.
+pub(crate) fn move_on_slow_disk(b: &mut Builder<'_>) {
+    let (node, operation) = (b.any_replica(), OperationKind::MoveReplicas);
+    b.label(operation.spec().name);
+    b.label(FaultKind::SlowDisk.name());
+    b.need(operation.spec().name);
+    let slowness = b.inject(Failure::Of(FaultKind::SlowDisk), node);
+    b.await_writes(100);
+    b.step(operate(operation, node, true));
+    // The copy may never catch up while the disk is slow.
+    b.allow(OperationsDone, Some(Millis(10_000)));
+    b.heal(&slowness);
+    b.require(OperationsDone);
 }
 
 fn maintain_disks(b: &mut Builder<'_>, operation: OperationKind) {
