@@ -122,7 +122,7 @@ impl BrokerLogs {
                     kind,
                     node: node.clone(),
                     time_ms,
-                    text: printable(text),
+                    text: printable(&with_relative_paths(text, node)),
                     count: 0,
                 });
                 lines.len() - 1
@@ -150,6 +150,19 @@ impl BrokerLogs {
             (!is_detail).then_some((elapsed.as_millis() as u64, text))
         })
     }
+}
+
+/// Shortens the paths in the directory of `node`. In full, they would displace the rest of a line.
+fn with_relative_paths(line: &str, node: &str) -> String {
+    let node_dir = format!("/nodes/{node}/");
+    let (mut shortened, mut rest) = (String::new(), line);
+    while let Some((before, after)) = rest.split_once(&node_dir) {
+        let word_start = before.rfind(' ').map_or(0, |space| space + 1);
+        let slash = before[word_start..].find('/');
+        shortened += &before[..slash.map_or(before.len(), |slash| word_start + slash)];
+        rest = after;
+    }
+    shortened + rest
 }
 
 /// Splits a line that begins with its time in UTC, as those of the bundled systems and of Docker do.
@@ -197,6 +210,17 @@ java.io.IOException: closed
                 (59_500, 2, format!("{UNUSUAL} Set(log-0)")),
                 (61_000, 1, "java.io.IOException: closed".to_owned()),
             ]
+        );
+    }
+
+    #[test]
+    fn paths_are_relative_to_the_directory_of_their_node() {
+        let logs = logs(
+            "2027-01-09T06:00:01.000 Input/output error in /runs/1/nodes/n1/data/disk-1 (to=/runs/1/nodes/n1/data/disk-2)\n",
+        );
+        assert_eq!(
+            logs.around(None)[0].text,
+            "Input/output error in data/disk-1 (to=data/disk-2)"
         );
     }
 

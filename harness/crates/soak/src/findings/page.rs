@@ -145,7 +145,10 @@ impl Page<'_> {
             None if self.finding.is_permitted_loss() => {
                 join([PERMITTED, self.evidence.decision.as_str()], " ")
             }
-            None => self.finding.sentence(),
+            None => {
+                let sentence = self.finding.sentence();
+                text_if(!sentence.ends_with(&self.finding.cause()), sentence)
+            }
         }
     }
 
