@@ -82,6 +82,12 @@ impl OutageTracker {
         (self.pending == 0 && self.waiting_since.is_some()).then_some(self.last_failure)
     }
 
+    /// Returns the time of the last failure, if no request has succeeded since the wait for it began.
+    pub(super) fn last_unserved(&self) -> Option<u64> {
+        let since = self.waiting_since?;
+        (self.last_failure > since).then_some(self.last_failure)
+    }
+
     /// Returns all outages. `faults` must be sorted by start time.
     pub fn finish(mut self, faults: &[FaultWindow]) -> Spans {
         self.end_span(self.last_failure);

@@ -68,6 +68,14 @@ impl TopicOutages {
         }
     }
 
+    /// Returns the id of each partition whose last completion was a failure, with the time of that.
+    pub fn last_failures(&self) -> Vec<(usize, u64)> {
+        let partitions = self.partitions.iter().enumerate();
+        partitions
+            .filter_map(|(id, partition)| Some((id, partition.as_ref()?.tracker.last_unserved()?)))
+            .collect()
+    }
+
     /// Returns the id and the outages of each partition that had a request.
     pub fn finish(self, faults: &[FaultWindow]) -> Vec<(usize, Spans)> {
         let topic = self.topic.finish(faults);

@@ -49,6 +49,9 @@ pub struct Downtime {
     /// The same in nanoseconds, which tell whether an outage ended just before a heal or just after it.
     #[serde(skip)]
     pub outages_ns: BTreeMap<String, Spans>,
+    /// The longest outage that no success ended, in milliseconds. It is not set for a single location.
+    #[serde(skip)]
+    pub unended_ms: Option<u64>,
 }
 
 /// Outages by partition.
@@ -159,6 +162,8 @@ impl AvailabilityTracker {
         let (local_writes, local_reads): (Vec<_>, Vec<_>) = locations
             .map(|local| (by_key(local.writes), by_key(local.reads)))
             .unzip();
+        let last_write_failures = self.all.writes.last_failures();
+        let last_read_failures = self.all.reads.last_failures();
         let writes = without_local_waits(by_key(self.all.writes), &local_writes);
         let reads = without_local_waits(by_key(self.all.reads), &local_reads);
         let locations = local_writes.into_iter().zip(local_reads);
@@ -170,9 +175,19 @@ impl AvailabilityTracker {
                     .map(|local_outages| Downtime::from_outages(&union(local_outages, &reads))),
             }
         });
+        let downtime = |outages: &ByPartition<'_>, last_failures: Vec<(usize, u64)>| {
+            let unended = last_failures.into_iter().filter_map(|(id, failed)| {
+                let &(from, to) = outages.get(keys[id].as_ref())?.last()?;
+                (to == failed).then(|| to_ms(to - from))
+            });
+            Downtime {
+                unended_ms: unended.max(),
+                ..Downtime::from_outages(outages)
+            }
+        };
         let availability = Availability {
-            writes: Downtime::from_outages(&writes),
-            reads: Downtime::from_outages(&reads),
+            writes: downtime(&writes, last_write_failures),
+            reads: downtime(&reads, last_read_failures),
             by_location: self.locations.names.into_iter().zip(by_location).collect(),
         };
         (availability, writes.into_values().collect())

@@ -63,6 +63,11 @@ pub enum Until {
         /// The time from the start of the heal until clients were served, if that was measured.
         recovery_ms: Option<u64>,
     },
+    /// The run ends, because the cluster does not recover.
+    End {
+        /// How long the outage had lasted by then, in milliseconds.
+        ms: u64,
+    },
 }
 
 impl DowntimeFigure {
@@ -88,6 +93,7 @@ impl DowntimeFigure {
             Self::Open(Until::Refresh { limit_ms }) => Some(limit_ms),
             Self::Open(Until::OnAndOff { longest_ms }) => Some(longest_ms),
             Self::Open(Until::Healed { recovery_ms }) => recovery_ms,
+            Self::Open(Until::End { ms }) => Some(ms),
             _ => self.ms(),
         }
     }
@@ -107,6 +113,7 @@ impl DowntimeFigure {
             Self::Open(Until::Healed {
                 recovery_ms: Some(ms),
             }) if ms * MS >= MIN_OUTAGE_NS => format!("and then {}", duration_ms(ms as f64)),
+            Self::Open(Until::End { ms }) => format!("after {}", duration_ms(ms as f64)),
             _ => String::new(),
         }
     }
@@ -119,6 +126,7 @@ impl fmt::Display for DowntimeFigure {
             Self::Measured { ms } | Self::Staged { ms } => f.write_str(&outage_ms(*ms)),
             Self::Open(Until::Failover) => f.write_str("until failover"),
             Self::Open(Until::OnAndOff { .. }) => f.write_str("on and off"),
+            Self::Open(Until::End { .. }) => f.write_str("until the run ended"),
             Self::Open(Until::Replaced) => f.write_str("until replaced"),
             Self::Open(Until::Refresh { .. } | Until::Healed { .. }) => f.write_str("until healed"),
         }
@@ -147,13 +155,23 @@ pub(super) fn of_writes(
     // Use the recovery time that the report on sites shows, so that the two figures agree.
     match sites.resumed_after_destruction_ms() {
         Some(ms) => DowntimeFigure::Measured { ms },
-        None => worst_partition(&outages.outages_ns, None, script),
+        None => until_end(outages, script)
+            .unwrap_or_else(|| worst_partition(&outages.outages_ns, None, script)),
     }
+}
+
+/// Returns the figure of an outage that was still going on when the run gave up on the cluster.
+fn until_end(outages: &Downtime, script: &Script<'_>) -> Option<DowntimeFigure> {
+    let ms = outages.unended_ms.filter(|_| script.has_given_up())?;
+    Some(DowntimeFigure::Open(Until::End { ms }))
 }
 
 pub(super) fn of_reads(verdict: &LogVerdict, script: &Script<'_>) -> DowntimeFigure {
     let metadata_age_ms = script.consumer_metadata_age_ms();
     let outages = &verdict.measures.unavailable.reads;
+    if let Some(figure) = until_end(outages, script) {
+        return figure;
+    }
     let mut worst = worst_partition(&outages.outages_ns, metadata_age_ms, script);
     let Some(limit_ms) = metadata_age_ms else {
         return worst;

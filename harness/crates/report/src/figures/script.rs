@@ -2,10 +2,10 @@
 
 use std::ops::RangeInclusive;
 
-use plimsoll_checkers::history::events::{Phase, StepDone, StepOutcome};
+use plimsoll_checkers::history::events::{Phase, ScenarioIncomplete, StepDone, StepOutcome};
 use plimsoll_checkers::history::{Header, History};
 use plimsoll_checkers::timeline::Role;
-use plimsoll_checkers::{FaultEffect, FaultWindow, Timeline};
+use plimsoll_checkers::{FaultEffect, FaultWindow, Timeline, failed_restart};
 use plimsoll_nemesis::schedule::script::{ApplicationState, Condition};
 use serde::Deserialize;
 
@@ -90,6 +90,13 @@ impl<'a> Script<'a> {
         ];
         self.heals
             .retain(|heal| !signs.iter().all(|sign| was_met_before(history, sign, heal)));
+    }
+
+    /// Returns whether the run ended early because a node or the workload did not recover.
+    pub fn has_given_up(&self) -> bool {
+        let mut ends = self.history.observations::<ScenarioIncomplete>();
+        let mut ops = self.history.ops().iter();
+        ends.any(|(_, end)| end.stall.is_some()) || ops.any(|op| failed_restart(op).is_some())
     }
 
     /// Returns the staged lag that was in force at `time_ns`.

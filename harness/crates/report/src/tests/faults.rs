@@ -136,3 +136,21 @@ fn a_fault_has_the_same_name_in_every_section() {
     assert_contains(&text, &["│ disk loss │ 1 │"]);
     assert!(!text.contains("wipe"), "{text}");
 }
+
+#[test]
+fn an_outage_from_which_the_cluster_does_not_recover_has_no_measured_end() {
+    let stalled = json!({"reason": "step 3 timed out", "stall": "cluster"});
+    let outage = || {
+        Script::leader_killed()
+            .send(1100, "invoke", 3, 1)
+            .send(6100, "info", 3, 1)
+            .nemesis(7000, "scenario-incomplete", stalled.clone())
+    };
+    for (script, expected) in [
+        (outage(), "Write downtime: until the run ended, after 5.0 s"),
+        (outage().ack(6100, 4, 2, "n1"), "Write downtime: 5.0 s"),
+    ] {
+        let text = unwrapped(&log_report(&script.history()));
+        assert!(text.contains(expected), "{text}");
+    }
+}
