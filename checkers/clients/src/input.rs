@@ -100,7 +100,10 @@ fn missing_record(facts: &Facts<'_>, input: &Input<'_>) -> MissingRecord {
     if let Some(read) = facts.input_log.results.get(input.partition)
         && input.offset < Some(read.log_start)
     {
-        missing.offset_state = OffsetState::Deleted(read.log_start);
+        missing.offset_state = OffsetState::Deleted {
+            log_start: read.log_start,
+            seen_ns: None,
+        };
     }
     missing
 }

@@ -26,6 +26,8 @@ pub struct Nodes {
     ends: BTreeMap<(String, String), (i64, u64)>,
     /// The request times of the polls that reported an empty log, by node and partition.
     empty_ns: BTreeMap<(String, String), Vec<u64>>,
+    /// Each new start of the local log of a tiered partition with its time, by partition and node.
+    local_starts: BTreeMap<String, BTreeMap<String, Vec<(u64, i64)>>>,
     pub(crate) shortened: Vec<ShortenedLog>,
 }
 
@@ -102,6 +104,26 @@ impl Nodes {
         times.is_some_and(|times| times.iter().any(|time_ns| span_ns.contains(time_ns)))
     }
 
+    /// Returns whether the partition `key` has a remote tier.
+    pub(crate) fn is_tiered(&self, key: &str) -> bool {
+        self.local_starts.contains_key(key)
+    }
+
+    /// Returns the offset below which `node` had the records of `key` only in the remote tier at `time_ns`.
+    pub(crate) fn local_start_at(&self, node: &str, key: &str, time_ns: u64) -> Option<i64> {
+        let mut starts = self.local_starts.get(key)?.get(node)?.iter();
+        let (_, start) = starts.rfind(|(seen_ns, _)| *seen_ns <= time_ns)?;
+        Some(*start)
+    }
+
+    fn observe_local_start(&mut self, node: &str, key: &str, start: i64, time_ns: u64) {
+        let by_node = self.local_starts.entry(key.to_owned()).or_default();
+        let starts = by_node.entry(node.to_owned()).or_default();
+        if starts.last().is_none_or(|(_, last)| *last != start) {
+            starts.push((time_ns, start));
+        }
+    }
+
     pub(super) fn observe(&mut self, poll: &NodePoll, requested_ns: u64, time_ns: u64) {
         self.polled.insert(poll.node.clone());
         if poll.up == Some(false) {
@@ -112,6 +134,9 @@ impl Nodes {
             times.push(time_ns);
         }
         for replica in &poll.partitions {
+            if let Some(start) = replica.local_start {
+                self.observe_local_start(&poll.node, &replica.key, start, time_ns);
+            }
             let Some(end_after) = replica.log_end else {
                 continue;
             };

@@ -253,8 +253,42 @@ fn cleanup(header: Cleanup, first: &TopicConfig, config: &TopicConfig) -> Cleanu
         cleanup.retention_ms = limit(config.retention_ms);
     }
     if !has_same_policy || config.retention_bytes != first.retention_bytes {
-        // A history does not have the sizes of its records, so any of them may exceed the limit.
-        cleanup.retention_records = limit(config.retention_bytes).map(|_| 0);
+        let records = |bytes| records_within(bytes, header, first).unwrap_or(0);
+        cleanup.retention_records = limit(config.retention_bytes).map(records);
     }
     cleanup
+}
+
+/// Returns how many records certainly fit into `bytes`. A history does not have their sizes, so that is known
+/// only if the `header` has the same bound for a limit in the `first` configuration.
+fn records_within(bytes: u64, header: Cleanup, first: &TopicConfig) -> Option<u64> {
+    let first_bytes = u128::try_from(first.retention_bytes?).ok()?;
+    let scaled = u128::from(header.retention_records?) * u128::from(bytes);
+    u64::try_from(scaled.checked_div(first_bytes)?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_limit_on_the_size_keeps_records_in_proportion_to_the_first() {
+        let config = |bytes| TopicConfig {
+            retention_bytes: Some(bytes),
+            ..TopicConfig::default()
+        };
+        for (first, kept_at_first, later, kept) in [
+            (1000, Some(10), 2000, Some(20)),
+            (1000, Some(10), 550, Some(5)),
+            (1000, Some(10), -1, None),
+            (-1, None, 2000, Some(0)),
+        ] {
+            let header = Cleanup {
+                retention_records: kept_at_first,
+                ..Cleanup::default()
+            };
+            let policy = cleanup(header, &config(first), &config(later));
+            assert_eq!(policy.retention_records, kept, "{first} to {later}");
+        }
+    }
 }

@@ -72,7 +72,9 @@ fn offset_state(
     let Some(value) = partition.known[partition.offsets.rank(offset)?] else {
         let log_start = partition.cleanup.log_start;
         let is_deleted = offset < log_start && !partition.is_removable(offset, send.value);
-        return is_deleted.then_some(OffsetState::Deleted(log_start));
+        let seen = partition.cleanup.deletion_seen(offset, send);
+        let seen_ns = seen.map(|position| facts.op(position).time);
+        return is_deleted.then_some(OffsetState::Deleted { log_start, seen_ns });
     };
     let other = &partition.sends[partition.send_of(value)?];
     let is_acked_here = other.completion != NEVER && other.offset == Some(offset);

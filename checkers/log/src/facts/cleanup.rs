@@ -8,7 +8,7 @@
 //!
 //! Any retention limit counts that was in force while the record was stored. Where possible, its age and its
 //! distance from the end are taken at the first read that showed the log start beyond it. On an existing
-//! cluster, or if the settings permit reusing an offset, those at the final read count instead.
+//! cluster, or if an offset was reused, those at the final read count instead.
 //!
 //! Source: Kafka's design documentation, "Log Compaction".
 
@@ -220,14 +220,14 @@ impl Partition<'_> {
         };
         let reads_may_vanish = offsets_reused.is_some()
             || header.guarantees.settings.as_ref().is_some_and(was_unclean);
-        // The log start offsets of earlier reads are ignored in two cases. If offsets can be
+        // The log start offsets of earlier reads are ignored in two cases. If an offset was
         // reused, such a read may have seen a log with other records. On an existing cluster, the
         // brokers' clocks may be ahead of ours, so that every deletion would look a little early.
-        let advances = if reads_may_vanish || header.external.is_some() {
-            Vec::new()
-        } else {
-            self.log_start_advances(ops, &policies)
-        };
+        let mut advances = self.log_start_advances(ops, &policies);
+        let has_other_log = || reads_may_vanish && self.has_reused_offset();
+        if !advances.is_empty() && (header.external.is_some() || has_other_log()) {
+            advances.clear();
+        }
         Some(CleanupBounds {
             policy: Cleanup {
                 retention_records: kept.min(),
@@ -242,6 +242,16 @@ impl Partition<'_> {
             observed: BTreeSet::new(),
             overwritten: BTreeSet::new(),
         })
+    }
+
+    /// Returns whether two records were acknowledged or read at one offset.
+    fn has_reused_offset(&self) -> bool {
+        let sends = self.sends.iter();
+        let acked = sends.filter_map(|send| Some((send.offset?, send.value)));
+        let reads = self.reads.iter().filter(|read| read.ok);
+        let mut records = acked.chain(reads.flat_map(|read| read.records.iter().copied()));
+        let mut values = BTreeMap::new();
+        records.any(|(offset, value)| *values.entry(offset).or_insert(value) != value)
     }
 
     /// Returns each advance of the log start that a consumer saw, in order.

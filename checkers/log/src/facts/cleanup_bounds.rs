@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers_core::history::{Cleanup, record_key};
+use plimsoll_checkers_core::history::{Cleanup, Outcome, record_key};
 
 use super::records::Send;
 
@@ -42,13 +42,15 @@ pub(super) struct LogStartAdvance {
 
 /// Bounds the length of a partition's log at each point of the history.
 pub(super) struct LogEnds {
-    /// The position of each invocation in order, with the lowest offset acknowledged to it or a later one.
+    /// The position of each invocation in order, with the lowest offset acknowledged to it or a later one. A
+    /// send that failed is in no log, and is left out.
     sends: Vec<(u32, Option<i64>)>,
 }
 
 impl LogEnds {
     pub fn new(sends: &[Send]) -> Self {
-        let mut sends = Vec::from_iter(sends.iter().map(|send| (send.invoke, send.acked_offset())));
+        let sends = sends.iter().filter(|send| send.outcome != Outcome::Fail);
+        let mut sends = Vec::from_iter(sends.map(|send| (send.invoke, send.acked_offset())));
         sends.sort_unstable();
         let mut lowest = None;
         for (_, offset) in sends.iter_mut().rev() {
@@ -88,6 +90,11 @@ impl CleanupBounds {
         let kept = self.policy.retention_records;
         let is_old = (send.invoke as usize) < old_before;
         offset < self.log_start && (is_old || kept.is_some_and(|kept| following >= kept))
+    }
+
+    /// Returns the history position of the first read before the final ones that showed this record to be gone.
+    pub(crate) fn deletion_seen(&self, offset: i64, send: &Send) -> Option<u32> {
+        Some(self.deletion(offset, send)?.seen)
     }
 
     /// Returns the first read before the final ones that showed this record to be gone.

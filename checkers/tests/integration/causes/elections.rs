@@ -207,3 +207,28 @@ fn a_record_is_lost_without_a_final_read_only_if_its_whole_topic_is_gone() {
         assert_eq!(verdict.violations.contains(&Anomaly::LostWrite), lost);
     }
 }
+
+#[test]
+fn a_write_to_the_restarted_leader_shows_its_election_before_the_monitor_does() {
+    let reads = json!({"log-0": {"from": 0, "log_start": 0, "final": true}});
+    let poll = |kind, value| json!({"process": 1, "type": kind, "f": "poll", "value": [value], "reads": reads});
+    let verdict = Run::new(json!({"replication_factor": 1}), &[1])
+        .has_record(11, 1, &[1])
+        .fault(12, "wipe", &["n1"])
+        .nemesis(13, "observe", json!({"node": "n1", "up": false}))
+        .send(20, "send", -1, (0, 2), 1)
+        .leads_with_a_record(30, 1, 1, &[1])
+        .send(90, "barrier", -1, (1, -1), 1)
+        .op(91, poll("invoke", json!(["poll"])))
+        .op(
+            91,
+            poll("ok", json!(["poll", {"log-0": [[0, 2], [1, -1]]}])),
+        )
+        .check(true);
+    let causes = &verdict.measures.causes;
+    assert_eq!(
+        (verdict.valid(), causes[0].kind),
+        (Valid, DiskLoss),
+        "{causes:?}"
+    );
+}

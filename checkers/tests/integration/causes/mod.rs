@@ -2,6 +2,7 @@
 
 mod changes;
 mod elections;
+mod tier;
 
 use plimsoll_checkers::guarantees::{FaultClasses, Guarantees, Settings};
 use plimsoll_checkers::history::History;

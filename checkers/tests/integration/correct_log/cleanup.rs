@@ -159,9 +159,11 @@ fn a_record_that_is_deleted_early_is_lost_even_if_it_is_old_by_the_final_read() 
     assert_eq!(lost(&wait(see_deletion(log())).finish(&rest)), [10]);
     let in_time = see_deletion(wait(log())).finish(&rest);
     assert_eq!(in_time.valid(), Validity::Valid, "{in_time:#?}");
-    // The read may have been of another leader's log, which had an older record at that offset.
-    let unclean = wait(see_deletion(log().with_unclean_elections())).finish(&rest);
-    assert!(unclean.measures.lost.is_empty(), "{unclean:#?}");
+    let unclean = || log().with_unclean_elections();
+    assert_eq!(lost(&wait(see_deletion(unclean())).finish(&rest)), [10]);
+    // Once an offset has been reused, the read may have been of another leader's log.
+    let reused = wait(see_deletion(unclean().ack("send", (3, 20)))).finish(&rest);
+    assert_eq!(lost(&reused), [20]);
 }
 
 #[test]
@@ -178,6 +180,13 @@ fn a_record_that_is_deleted_early_is_lost_even_if_enough_follow_it_by_the_final_
     };
     let log = || Log::new(&json!({"retention_records": 6}));
     assert_eq!(lost(&finish(write(see_deletion(log()), 4..9))), [10]);
+    let fail = |log: Log, value| {
+        let (send, none) = (json!(["send", "log-0", value]), json!({}));
+        let log = log.line("invoke", "send", &send, &none);
+        log.line("fail", "send", &send, &none)
+    };
+    let after_outage = see_deletion((100..110).fold(log(), fail));
+    assert_eq!(lost(&finish(write(after_outage, 4..9))), [10]);
     let in_time = finish(write(see_deletion(write(log(), 4..7)), 7..9));
     assert_eq!(in_time.valid(), Validity::Valid, "{in_time:#?}");
 }

@@ -28,6 +28,7 @@ pub(super) struct Election<'t> {
     pub before: &'t [Term],
     pub term: &'t Term,
     pub leader: i64,
+    pub offset: Option<i64>,
     pub sent_ns: u64,
     pub committed_ns: u64,
 }
@@ -251,6 +252,7 @@ impl Election<'_> {
                 && fault.has_hit_replica(&name, self.key)
                 && !self.had_crashed(fault, &name)
                 && !self.has_discarded(fault, &name)
+                && !self.had_offloaded(fault, &name)
         })?;
         // Only terms that lasted until the damage ended count. The monitor can see an ISR change
         // late, but a replica cannot have caught up from a leader that had already stopped.
@@ -283,6 +285,14 @@ impl Election<'_> {
         let span_ns = fault.from_ns..self.sent_ns;
         fault.description.does(FaultAction::CorruptRecords)
             && self.timeline.nodes.was_empty_in(node, self.key, span_ns)
+    }
+
+    /// Returns whether `fault` corrupted the local log of `node` when this record was only in the remote tier.
+    fn had_offloaded(&self, fault: &FaultWindow, node: &str) -> bool {
+        let nodes = &self.timeline.nodes;
+        let local_start = nodes.local_start_at(node, self.key, fault.from_ns);
+        fault.description.does(FaultAction::CorruptRecords)
+            && self.offset.is_some_and(|offset| Some(offset) < local_start)
     }
 
     /// Returns whether the winner of a clean election lacked `offset` when the old leader stopped, and

@@ -29,8 +29,13 @@ pub enum OffsetState {
         /// The node that acknowledged the other record.
         node: Option<String>,
     },
-    /// It is below this log start offset, although retention should have kept it.
-    Deleted(i64),
+    /// It is below the log start offset, although retention should have kept it.
+    Deleted {
+        /// That offset.
+        log_start: i64,
+        /// When a read first showed that, unless only the final read did.
+        seen_ns: Option<u64>,
+    },
     /// The cluster reported at this time that the topic did not exist.
     TopicGone(u64),
     /// Nothing is known about it.
@@ -70,7 +75,7 @@ impl MissingRecord {
             OffsetState::Replaced { time_ns, .. } | OffsetState::TopicGone(time_ns) => {
                 time_ns.max(self.stored_ns)
             }
-            OffsetState::Deleted(_) | OffsetState::Missing => u64::MAX,
+            OffsetState::Deleted { .. } | OffsetState::Missing => u64::MAX,
         }
     }
 }

@@ -85,7 +85,7 @@ impl Timeline {
     }
 
     /// Finds a storage fault that, with the faults within `margin_ns` of it, reached a quorum.
-    fn quorum_damage(
+    pub(super) fn quorum_damage(
         &self,
         quorum: Quorum<'_>,
         (sent_ns, gone_ns): (u64, u64),

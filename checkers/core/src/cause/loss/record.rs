@@ -65,9 +65,9 @@ impl Timeline {
         }
         let search = self.search(key, missing);
         let cause = match missing.offset_state {
-            OffsetState::Deleted(log_start) if !search.is_truncated() => {
-                self.deletion(key, log_start)
-            }
+            OffsetState::Deleted { log_start, seen_ns } if !search.is_truncated() => search
+                .explain_by_lost_tier_metadata(settings, log_start, seen_ns)
+                .unwrap_or_else(|| self.deletion(key, log_start)),
             OffsetState::TopicGone(_) => search.explain_vanished(settings),
             _ => search.explain_by_protocol(settings),
         };
@@ -378,7 +378,15 @@ impl Search<'_> {
                 // the gap is then treated as a possible writer of the replacing record.
                 let may_be_writer = self.is_led_by(term, node.as_ref())
                     || term.follows_gap(&self.terms[*index - 1]);
-                term.seen_ns <= *time_ns || term.from_ns <= *time_ns && may_be_writer
+                // On a busy machine, the monitor can see a term later than its bounds allow for. Once
+                // the record's own term is over, an acknowledgment shows that the next one has begun.
+                let is_next_writer = later.clone().next() == Some(*index)
+                    && self.terms[origin].closed_ns <= *time_ns
+                    && node.is_some()
+                    && self.is_led_by(term, node.as_ref());
+                term.seen_ns <= *time_ns
+                    || term.from_ns <= *time_ns && may_be_writer
+                    || is_next_writer
             };
             // One poll can reveal several terms. If a term had begun when the record was replaced,
             // all earlier terms had begun too.
@@ -444,6 +452,7 @@ impl Search<'_> {
             before: &self.terms[..index],
             term,
             leader: term.leader?,
+            offset: self.missing.offset,
             sent_ns: self.missing.sent_ns,
             committed_ns: self.committed_ns(origin).unwrap_or(self.missing.stored_ns),
         })
@@ -641,6 +650,30 @@ impl Search<'_> {
         };
         self.timeline
             .explain_quorum_loss(quorum, missing.sent_ns, gone_ns)
+    }
+
+    /// Brokers list the segments of the remote tier in a topic of their own (KIP-405). If storage faults destroy
+    /// every copy of that list, the log starts at its local part, however old the records before it are.
+    fn explain_by_lost_tier_metadata(
+        &self,
+        settings: &Settings,
+        log_start: i64,
+        seen_ns: Option<u64>,
+    ) -> Option<LossCause> {
+        if !self.timeline.nodes.is_tiered(self.key) {
+            return None;
+        }
+        let every_copy = Quorum {
+            copies: settings.replication_factor.into(),
+            ..majority(settings, &[], vulnerable_to(settings))
+        };
+        let span_ns = (self.missing.sent_ns, seen_ns.unwrap_or(u64::MAX));
+        let mut cause = self.timeline.quorum_damage(every_copy, span_ns, 0)?;
+        cause.evidence += &format!(
+            " That can destroy the list of the remote tier's segments, and {} then started at offset {log_start}.",
+            self.key
+        );
+        Some(cause)
     }
 
     fn explain_vanished(&self, settings: &Settings) -> LossCause {

@@ -235,3 +235,28 @@ fn the_harness_places_replicas_only_where_ignoring_racks_would_matter() {
         assert_eq!(effective.topic().broker_racks.len(), brokers, "{line}");
     }
 }
+
+#[test]
+fn clock_faults_shorten_a_retention_only_by_how_far_clocks_can_differ() {
+    const HOUR_MS: u64 = 3_600_000;
+    for (faults, retention_ms, expected_ms) in [
+        ("kill", HOUR_MS, HOUR_MS),
+        ("clock-jump", HOUR_MS, 0),
+        ("clock-drift", 100 * HOUR_MS, 98 * HOUR_MS - 20_000),
+    ] {
+        let line =
+            format!("faults={faults} time-limit=100s topic-config=retention.ms={retention_ms}");
+        let cleanup = adopted(&line, KRAFT_DEFAULTS, "").unwrap().cleanup();
+        assert_eq!(cleanup.retention_ms, Some(expected_ms), "{line}");
+    }
+}
+
+#[test]
+fn the_local_retention_of_a_tiered_topic_is_not_longer_than_the_whole() {
+    for (retention_ms, expected_ms) in [("1000", "1000"), ("60000", "2000"), ("-1", "2000")] {
+        let line = format!("tiered-storage=true topic-config=retention.ms={retention_ms}");
+        let configs = adopted(&line, KRAFT_DEFAULTS, "").unwrap().topic().configs;
+        let expected = ("local.retention.ms".to_owned(), expected_ms.to_owned());
+        assert!(configs.contains(&expected), "{configs:?}");
+    }
+}

@@ -5,7 +5,7 @@ use std::num::NonZeroU32;
 
 use plimsoll_checkers::history::Cleanup;
 use plimsoll_kafka_client::messages::{NewTopic, RecordFormat};
-use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_nemesis::faults::{ClockChange, FaultKind};
 use plimsoll_spec::options::config_names::{
     BROKER_FLUSH, MIN_INSYNC, REMOTE_STORAGE, TOPIC_FLUSH, UNCLEAN_ELECTIONS,
 };
@@ -13,8 +13,9 @@ use plimsoll_spec::options::{Flush, Key};
 
 use super::{Effective, values};
 
-/// Makes the segments of a topic roll, move to the remote tier and leave the local disks within seconds.
-const QUICK_OFFLOAD: [(&str, &str); 2] = [("segment.ms", "1000"), ("local.retention.ms", "2000")];
+// With these, the segments of a topic roll, move to the remote tier and leave the local disks within seconds.
+const QUICK_SEGMENT_MS: u64 = 1000;
+const QUICK_LOCAL_RETENTION_MS: u64 = 2000;
 
 impl Effective<'_> {
     /// Returns the topic to create. `--topic-config` overrides the derived settings.
@@ -67,13 +68,19 @@ impl Effective<'_> {
         if !self.options.tiered_storage {
             return Vec::new();
         }
-        let mut settings = vec![(REMOTE_STORAGE, "true")];
+        let mut settings = vec![(REMOTE_STORAGE, "true".to_owned())];
         // The figures of an incident must be those of production, where a broker has hours of records on its disks.
         let scenario = self.spec.scenario();
         if scenario.is_none_or(|scenario| !scenario.is_incident() || scenario.awaits_offload()) {
-            settings.extend(QUICK_OFFLOAD);
+            // Kafka refuses a local retention that is longer than the whole.
+            let given = self.options.topic_config.iter();
+            let limits = given.filter(|(name, _)| *name == "retention.ms");
+            let limits_ms = limits.filter_map(|(_, value)| value.parse::<u64>().ok());
+            let local_ms = limits_ms.fold(QUICK_LOCAL_RETENTION_MS, u64::min);
+            settings.push(("segment.ms", QUICK_SEGMENT_MS.to_string()));
+            settings.push(("local.retention.ms", local_ms.to_string()));
         }
-        let owned = |(name, value): (&str, &str)| (name.to_owned(), value.to_owned());
+        let owned = |(name, value): (&str, String)| (name.to_owned(), value);
         settings.into_iter().map(owned).collect()
     }
 
@@ -129,9 +136,13 @@ impl Effective<'_> {
             // Negative means unlimited.
             u64::try_from(value.unwrap_or(0)).ok()
         };
-        let clocks_are_accurate = !self.faults().any(FaultKind::affects_clock);
+        let skew_ms = if self.faults().any(FaultKind::affects_clock) {
+            ClockChange::skew_max_ms(self.options.time_limit.ms)
+        } else {
+            0
+        };
         Cleanup {
-            retention_ms: limit("retention.ms").map(|ms| if clocks_are_accurate { ms } else { 0 }),
+            retention_ms: limit("retention.ms").map(|ms| ms.saturating_sub(skew_ms)),
             retention_records: limit("retention.bytes")
                 .map(|bytes| bytes / format.stored_bytes_max()),
             compacted_keys: if may("compact") { format.keys } else { None },
