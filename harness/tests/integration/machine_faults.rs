@@ -161,6 +161,17 @@ fn a_wipe_of_one_rack_loses_nothing_and_a_wipe_of_all_nodes_does() {
 }
 
 #[test]
+fn damage_to_a_class_of_file_that_the_system_lacks_is_refused() {
+    let sandbox = Sandbox::new();
+    let scenario = "title = 't'\nsteps = [{inject='bit-flip', file='index'}]";
+    fs::write(sandbox.path().join("steps.toml"), scenario).unwrap();
+    let output = sandbox.run("scenario steps.toml");
+    assert_exit_code(&output, 64);
+    let text = printed(&output);
+    assert!(text.contains("a file of the class index"), "{text}");
+}
+
+#[test]
 #[ignore = "requires etcd and PostgreSQL"]
 fn a_fault_that_would_have_no_effect_is_refused() {
     require_programs(&["etcd"]);

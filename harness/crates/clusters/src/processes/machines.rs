@@ -6,7 +6,7 @@ use anyhow::{Context, ensure};
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::usage::{UsageError, caused_by, unsupported};
 use plimsoll_nemesis::disk;
-use plimsoll_nemesis::faults::{FaultKind, Need, OperationKind};
+use plimsoll_nemesis::faults::{FaultKind, FileClass, Need, OperationKind};
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_spec::RunSpec;
 use plimsoll_systems::{DEFAULT_VERSION, Maintenance, MaintenanceTool};
@@ -17,6 +17,20 @@ use crate::system::ResolvedSystem;
 
 /// The subdirectory of a run that holds the output of admin commands.
 const LOG_DIR: &str = "operations";
+
+/// Checks that the system has every class of file that the scenario damages.
+fn check_file_classes(spec: &RunSpec, system: &ResolvedSystem) -> anyhow::Result<()> {
+    let known = &system.description.other_files;
+    let scenario = spec.scenario().into_iter();
+    let mut classes = scenario.flat_map(|scenario| scenario.damaged_files());
+    match classes.find(|class| *class != FileClass::Records && !known.contains_key(class)) {
+        Some(class) => Err(unsupported(format!(
+            "the scenario damages a file of the class {}, and this system declares none; use --system kafka, or leave out `file`",
+            class.name()
+        ))),
+        None => Ok(()),
+    }
+}
 
 /// Checks that the system and this machine support the run's faults, and downloads the version to
 /// upgrade to. Call this before entering a lab, which has no external network.
@@ -44,6 +58,7 @@ pub fn prepare(spec: &RunSpec, system: &mut ResolvedSystem) -> anyhow::Result<()
             return Err(caused_by([name], unsupported(message)));
         }
     }
+    check_file_classes(spec, system)?;
     if let Some(name) = faults.find(|kind| kind.needs(Need::Fuse)) {
         let support = disk::check_support().with_context(|| format!("the {name} fault needs FUSE"));
         support.map_err(|error| caused_by([name], error))?;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use plimsoll_checkers::history::ExpectedLoss;
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_nemesis::faults::{FaultKind, TargetRole};
+use plimsoll_nemesis::faults::{FaultKind, FileClass, TargetRole};
 use plimsoll_nemesis::schedule::script::{
     Action, ApplicationState, Condition, NodeGroup, Step, flatten, is_timed,
 };
@@ -143,6 +143,15 @@ impl Scenario {
     pub fn awaits_offload(&self) -> bool {
         flatten(&self.steps).iter().any(|step| {
             matches!(&step.action, Action::Wait(wait) if wait.condition == Condition::Offloaded)
+        })
+    }
+
+    /// Returns the classes of file that its faults name.
+    pub fn damaged_files(&self) -> impl Iterator<Item = FileClass> {
+        let steps = flatten(&self.steps).into_iter();
+        steps.filter_map(|step| match &step.action {
+            Action::Inject { fault, .. } => fault.file(),
+            _ => None,
         })
     }
 
