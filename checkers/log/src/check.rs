@@ -4,7 +4,7 @@ use plimsoll_checkers_core::coverage::{
     NotTested, Reason, harness_failure, missing_features, recorded_reason, stopped,
 };
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::events::Unchecked;
+use plimsoll_checkers_core::history::events::{Phase, Unchecked};
 use plimsoll_checkers_core::history::{History, Process};
 use plimsoll_checkers_core::timeline::Timeline;
 use plimsoll_checkers_core::verdict::ModelVerdict;
@@ -176,6 +176,17 @@ fn read_unacknowledged_record(facts: &Facts<'_>) -> bool {
     sends.any(|send| send.acks == Some(0) && !send.barrier && send.read_offsets.is_some())
 }
 
+/// Returns the last error of the final reads, in parentheses and after a space.
+fn final_read_error(history: &History) -> Option<String> {
+    let start_ns = history.phase_start(Phase::FinalRead)?.time;
+    let ops = history.ops().iter().rev();
+    let mut polls = ops
+        .take_while(|op| op.time >= start_ns)
+        .filter(|op| op.f == "poll");
+    let error = polls.find_map(|op| op.error.as_ref())?;
+    Some(format!(" (last error of a final read: {error})"))
+}
+
 /// Describes each partition whose replicas were not all read up to the barrier.
 fn unread(facts: &Facts<'_>, measures: &Measures) -> Vec<Reason> {
     let mut unread = Vec::new();
@@ -192,6 +203,7 @@ fn unread(facts: &Facts<'_>, measures: &Measures) -> Vec<Reason> {
         } else if complete == 0 {
             unread.push(Reason::NotReadToBarrier {
                 key: partition.key.to_owned(),
+                last_error: final_read_error(facts.history).unwrap_or_default(),
             });
         } else if let Some(offset) = partition.uncovered_offset() {
             unread.push(Reason::UncoveredOffset {

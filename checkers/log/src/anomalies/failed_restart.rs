@@ -54,9 +54,10 @@ pub(crate) fn unfinished_faults(facts: &Facts<'_>) -> Option<NotTested> {
         .iter()
         .all(|op| failed_restart(op).is_none_or(|failed| is_damaged(facts, &failed.node, op.time)));
     if is_outage {
-        steps_incomplete(facts.history)?;
+        steps_incomplete(facts.history)
+    } else {
+        faults_incomplete(facts.history)
     }
-    faults_incomplete(facts.history)
 }
 
 /// Damage outlasts a successful start. A broker that has shut down cleanly trusts its files, and finds it

@@ -16,9 +16,12 @@ use plimsoll_workloads::WorkloadChoice;
 use crate::context::Run;
 
 /// The label of each option that a report may list, in display order.
-const ROWS: [(&str, Key); 50] = [
+const ROWS: [(&str, Key); 53] = [
     (NODES, Key::Nodes),
     ("controllers", Key::Controllers),
+    ("dynamic quorum", Key::DynamicQuorum),
+    ("log directories", Key::LogDirs),
+    ("tiered storage", Key::TieredStorage),
     (SITE_LATENCY, Key::SiteLatency),
     (MODE, Key::Mode),
     ("partitions", Key::Partitions),
@@ -156,6 +159,9 @@ fn value(run: Run<'_>, options: &Options, scenario: Option<&Scenario>, key: Key)
     let or = |default: &str| text.clone().unwrap_or_else(|| default.to_owned());
     Some(match key {
         Key::Controllers if options.controllers == 0 => "combined".to_owned(),
+        Key::DynamicQuorum => options.dynamic_quorum.then(|| "on".to_owned())?,
+        Key::LogDirs if options.log_dirs == 1 => return None,
+        Key::TieredStorage => options.tiered_storage.then(|| "on".to_owned())?,
         Key::SiteLatency if !options.has_site_latency() => return None,
         Key::MinInsync => options.min_insync().to_string(),
         Key::ReplicaLagMaxMessages => or("off"),

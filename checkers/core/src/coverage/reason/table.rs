@@ -92,7 +92,7 @@ reasons! {
     AllRecordsRemoved
         => "every acknowledged record was removed before it was read; raise the retention limits";
     NoBarrier { key: String } => "{key} has no acknowledged barrier";
-    NotReadToBarrier { key: String } => "{key} was not read to its barrier";
+    NotReadToBarrier { key: String, last_error: String } => "{key} was not read to its barrier{last_error}";
     UncoveredOffset { key: String, offset: i64 }
         => "a final read of {key} did not cover offset {offset}, which is known to have held a record";
     UnreadReplicas { key: String, complete: usize, expected: usize }

@@ -224,7 +224,10 @@ fn worst_partition(
         let ms = outages.iter().map(own_ns).sum::<u64>() / MS;
         worst = worst.max(DowntimeFigure::Measured { ms });
         for heal in &script.heals {
-            let ended = outages.iter().find(|outage| has_ended(heal, **outage));
+            let ended = outages.iter().find(|outage| {
+                has_ended(heal, **outage)
+                    && !script.had_failed_over(key, heal, outage.1 + CHANCE_NS)
+            });
             let limit_ms = metadata_age_ms.filter(|_| script.stale_role(key, heal).is_some());
             let until = match (ended, limit_ms, longest_recurring_ms(outages, heal)) {
                 (Some(_), Some(limit_ms), _) => Until::Refresh { limit_ms },

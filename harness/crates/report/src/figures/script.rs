@@ -126,6 +126,24 @@ impl<'a> Script<'a> {
         })
     }
 
+    /// Returns whether partition `key` had failed over before `heal`, and the nodes that the heal restarts had no
+    /// part in it until `time_ns`. An outage that ends before then is ended by the failover.
+    pub fn had_failed_over(&self, key: &str, heal: &Heal<'_>, time_ns: u64) -> bool {
+        let Heal { fault, .. } = heal;
+        let is_without_targets = |time_ns| {
+            let partition = self.timeline.leaders.partitions.get(key);
+            let state = partition.and_then(|partition| partition.at(time_ns));
+            state.is_some_and(|state| {
+                let mut members = state.isr.iter().map(|id| self.timeline.nodes.name(*id));
+                state.leader_id.is_some() && !members.any(|name| fault.has_target(&name))
+            })
+        };
+        (fault.description.stops_node() || fault.description.effect == FaultEffect::Disk)
+            && fault.to_ns.is_some_and(|back_ns| time_ns < back_ns)
+            && is_without_targets(heal.time_ns)
+            && is_without_targets(time_ns)
+    }
+
     /// Returns whether a deposed leader of partition `key`, which clients could still reach, still
     /// claimed to lead at `heal`.
     pub fn had_misleading_leader(&self, key: &str, heal: &Heal<'_>) -> bool {

@@ -174,11 +174,13 @@ fn replication_factor(history: &History, leaders: &Leaders) -> usize {
 
 /// Returns the time at which the nemesis undid `fault`.
 ///
-/// The window of a fault that stops a node ends only when the node serves requests again. It may
+/// The window of a fault whose heal starts a node ends only when the node serves requests again. It may
 /// have rejoined the ISR by then, so this uses the time of the restart instead.
 fn heal_ns(starts: &[(u64, NodeStart)], fault: &FaultWindow) -> Option<u64> {
     let restart = starts.iter().rfind(|(time_ns, start)| {
-        fault.description.stops_node() && fault.contains(*time_ns) && fault.has_target(&start.node)
+        let is_by_heal =
+            fault.description.stops_node() || fault.heal_began_ns.is_some_and(|ns| ns <= *time_ns);
+        is_by_heal && fault.contains(*time_ns) && fault.has_target(&start.node)
     });
     Some(restart.map_or(fault.to_ns?, |(time_ns, _)| *time_ns))
 }

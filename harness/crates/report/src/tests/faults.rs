@@ -147,10 +147,33 @@ fn an_outage_from_which_the_cluster_does_not_recover_has_no_measured_end() {
             .nemesis(7000, "scenario-incomplete", stalled.clone())
     };
     for (script, expected) in [
-        (outage(), "Write downtime: until the run ended, after 5.0 s"),
-        (outage().ack(6100, 4, 2, "n1"), "Write downtime: 5.0 s"),
+        (
+            outage(),
+            "write downtime │ until the run ended │ after 5.0 s",
+        ),
+        (outage().ack(6100, 4, 2, "n1"), "write downtime │ 5.0 s"),
     ] {
         let text = unwrapped(&log_report(&script.history()));
+        assert!(text.contains(expected), "{text}");
+    }
+}
+
+#[test]
+fn a_heal_does_not_end_an_outage_that_a_failover_ends_before_the_node_is_back() {
+    for (back_ms, expected) in [
+        (8000, "Write downtime was 2.0 s"),
+        (3200, "Writes stopped until healed"),
+    ] {
+        let installed = json!({"id": 1, "phase": "installed", "targets": ["n1"]});
+        let healed = json!({"id": 1, "phase": "healed", "began_ns": 3_000_000_000_u64});
+        let script = Script::two_acks()
+            .nemesis(1000, "kill", installed)
+            .send(1102, "invoke", 3, 1)
+            .send(3000, "fail", 3, 1)
+            .observe(2900, 2, 2, 2, 2, &[2])
+            .ack(3100, 4, 2, "n2")
+            .nemesis(back_ms, "kill", healed);
+        let text = unwrapped(&log_report(&script.final_log(&[1, 2, 4]).history()));
         assert!(text.contains(expected), "{text}");
     }
 }

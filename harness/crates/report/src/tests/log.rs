@@ -118,6 +118,24 @@ fn a_disk_that_stays_offline_is_a_permitted_outage_only_after_damage() {
 }
 
 #[test]
+fn a_permitted_outage_is_not_given_as_the_reason_for_an_unfinished_scenario() {
+    let exit = json!({"node": "n1", "next": "gave-up", "cause": "corrupt log"});
+    let script = Script::two_acks()
+        .fault("bit-flip", "n1", 1000, 1500)
+        .nemesis(
+            2000,
+            "scenario-incomplete",
+            json!({"reason": "step 8 timed out"}),
+        )
+        .nemesis(2500, "node-exit", exit);
+    let text = unwrapped(&log_report(&script.final_log(&[1, 2]).history()));
+    assert_contains(
+        &text,
+        &["INCONCLUSIVE", "n1 did not restart", "step 8 timed out"],
+    );
+}
+
+#[test]
 fn a_node_that_took_a_disk_offline_and_then_stayed_down_did_not_restart() {
     let offline = json!({"node": "n1", "dir": "/data/disk-2"});
     let exit = json!({"node": "n1", "next": "gave-up", "cause": "corrupt log"});
@@ -464,4 +482,21 @@ fn failed_start_shows_a_long_error_in_full_below_the_headline_and_no_metrics() {
         assert_contains(text, &[cause.as_str()]);
     }
     assert!(!formats.concat().to_lowercase().contains("duplicated"));
+}
+
+#[test]
+fn a_final_read_that_fails_shows_its_error() {
+    let barrier = |kind, record| json!({"process": 90, "type": kind, "f": "barrier", "value": [["send", "log-0", record]]});
+    let reads = json!({"log-0": {"from": 0, "final": true}});
+    let poll = |kind| json!({"process": 91, "type": kind, "f": "poll", "value": [["poll"]], "reads": reads});
+    let mut failure = poll("fail");
+    failure["error"] = json!("CRC32C mismatch");
+    let script = Script::two_acks()
+        .nemesis(8000, "phase", json!({"name": "final-read"}))
+        .op(9000, barrier("invoke", json!(-1)))
+        .op(9001, barrier("ok", json!([2, -1])))
+        .op(9002, poll("invoke"))
+        .op(9003, failure);
+    let text = unwrapped(&log_report(&script.history()));
+    assert_contains(&text, &["last error of a final read: CRC32C mismatch"]);
 }

@@ -75,6 +75,20 @@ fn time_to_full_isr_starts_at_the_restart() {
 }
 
 #[test]
+fn time_to_full_isr_includes_the_restart_that_heals_a_disk() {
+    let installed = json!({"id": 1, "phase": "installed", "targets": ["n1"]});
+    let healed = json!({"id": 1, "phase": "healed", "began_ns": 3_000_000_000_u64});
+    let script = Script::two_acks()
+        .nemesis(1000, "io-error", installed)
+        .nemesis(3100, "start", json!({"node": "n1"}))
+        .nemesis(3400, "io-error", healed);
+    assert_eq!(
+        analyze(script.fail_over())["recoveries"][0]["heal_to_full_isr_ms"],
+        300
+    );
+}
+
+#[test]
 fn time_to_full_isr_includes_a_shrink_after_the_heal() {
     let script =
         Script::two_acks()
